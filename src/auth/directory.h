@@ -114,6 +114,8 @@ class Directory {
   Verdict Judge(const Credentials& credentials, std::string_view nonce) const;
   /// Whether there is such a user, by name or nkey.
   bool Knows(const User& user) const;
+  /// Null: the list of users has none of this name.
+  UserPointer UserNamed(std::string_view name) const { return Find(users_, name); }
 
  private:
   using Users = absl::flat_hash_map<std::string, UserPointer, base::TextHash, std::equal_to<>>;

@@ -1,5 +1,6 @@
 subdir('leaf')
 subdir('login')
+subdir('mqtt')
 
 # What runs for a reload, malformed input or a request to the server itself.
 session_cold_lib = static_library('session_cold',
@@ -57,5 +58,8 @@ session_lib = static_library('session',
   leaf_link_sources,
   override_options: one_block,
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
-session_dep = declare_dependency(link_with: [session_lib, session_cold_lib],
+session_mqtt_lib = static_library('session_mqtt', mqtt_session_sources,
+  override_options: warm_options + one_block,
+  dependencies: [precompiled_dep, delivery_dep, transport_dep])
+session_dep = declare_dependency(link_with: [session_lib, session_cold_lib, session_mqtt_lib],
   dependencies: [delivery_dep, transport_dep])

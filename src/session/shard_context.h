@@ -23,6 +23,7 @@ class ClientSession;
 class Departures;
 class Imports;
 class LocalInterest;
+class MqttService;
 class RemoteClients;
 class RouteSession;
 class Service;
@@ -56,7 +57,8 @@ struct ShardContext : delivery::ShardCore {
   LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
-  Imports* imports = nullptr;  // null: no account has any
+  Imports* imports = nullptr;   // null: no account has any
+  MqttService* mqtt = nullptr;  // null: the server has no MQTT port
   AuthCallouts* callouts = nullptr;
   RemoteClients* remote_clients = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "session/mqtt/mqtt_service.h"
 
 namespace martlet::shard {
 namespace {
@@ -85,7 +86,10 @@ void Shard::Begin() {
   context_.index.reclaimer().Online(id_);
   arrivals_.Open(shared_.steering.get(), busy_poll_ns_ != 0);
   for (const accounts::Change& change : shared_.first_accounts) imports_.Apply(change);
-  if (id_ < shared_.placement.open_shards()) clients_.Open();
+  if (id_ < shared_.placement.open_shards()) {
+    clients_.Open();
+    if (context_.options->mqtt.port != 0) mqtt_ = std::make_unique<session::MqttService>(context_);
+  }
   if (id_ == 0) {
     system_requests_.Open();
     resolver_port_.Open();
@@ -113,6 +117,7 @@ void Shard::Run(const std::function<void()>& begun) {
     Wait();
   }
   departures_.Abandon();
+  mqtt_.reset();
   system_requests_.Close();
   resolver_port_.Close();
   api_relay_.Close();

@@ -53,6 +53,10 @@
 #include "shard/tuning.h"
 #include "shard/turn_watch.h"
 
+namespace martlet::session {
+class MqttService;
+}  // namespace martlet::session
+
 namespace martlet::shard {
 
 /// The data that all shards of a server share. The server owns it and outlives them.
@@ -217,6 +221,7 @@ class Shard {
   void TellSettingsTaken();
   void AnswerSnapshot(const SnapshotRecord& record);
   void BeginStop();
+  bool AreClientsGone() const;
   void TellClientsGone();
   void StopRoutes();
   void OnStopPatience();
@@ -238,7 +243,8 @@ class Shard {
   session::SystemRequests system_requests_;
   ResolverPort resolver_port_{context_};
   ApiRelay api_relay_;
-  std::unique_ptr<StreamPort> streams_;  // only on a stream shard
+  std::unique_ptr<StreamPort> streams_;         // only on a stream shard
+  std::unique_ptr<session::MqttService> mqtt_;  // only with an MQTT port, and not on a stream shard
   DropReport drops_{context_};
   Trimmer trimmer_;
   Arrivals arrivals_;

@@ -13,6 +13,7 @@
 #include "session/client/client_session.h"
 #include "session/interest/leaf_board.h"
 #include "session/leaf/leaf_link.h"
+#include "session/mqtt/mqtt_service.h"
 #include "shard/connection.h"
 #include "shard/shard.h"
 
@@ -119,6 +120,7 @@ bool ShardHandover::CloseStreams(HandoverRecord& answer) {
 // Routes stay open meanwhile, for the events and the last messages of these clients.
 bool ShardHandover::CloseClients() {
   shard_.admission_.Suspend();
+  if (shard_.mqtt_ != nullptr) shard_.mqtt_->set_leaving(session::MqttService::Leaving::kUpgrade);
   // Turns are short under load, and each look visits all connections.
   if (shard_.now_ms() < next_look_ms_) return false;
   next_look_ms_ = shard_.now_ms() + 1;
@@ -251,6 +253,7 @@ void ShardHandover::Export(handover::Writer& out) {
   } else if ((features_ & handover::kLeafLinks) != 0) {
     context.interest->leaves().Export(out);
     shard_.system_requests_.linked_servers().Export(out);
+    if (shard_.mqtt_ != nullptr && (features_ & handover::kMqtt) != 0) shard_.mqtt_->Export(out);
   }
   std::vector<int> others = out.descriptors();
   std::erase_if(others, [&](int fd) { return kept_open.contains(fd); });
@@ -299,7 +302,10 @@ ShardHandover::Imported ShardHandover::Import(handover::Reader& in) {
     return {};
   }
   in.IsolateNext([&](handover::Reader& counts) { shard_.clients_.remote().Import(counts); });
-  return {.links = FinishLinks(in), .has_routes = !shard_.routes_.empty()};
+  Imported imported = {.links = FinishLinks(in), .has_routes = !shard_.routes_.empty()};
+  if (shard_.mqtt_ != nullptr)
+    in.IsolateNext([&](handover::Reader& sessions) { shard_.mqtt_->Import(sessions); });
+  return imported;
 }
 
 void ShardHandover::ImportClients(handover::Reader& in) {
@@ -348,6 +354,7 @@ void ShardHandover::FinishImport() {
     static_cast<Connection&>(client.transport()).HoldInput(true);
     held_.push_back(id);
   }
+  if (shard_.mqtt_ != nullptr) shard_.mqtt_->OnTakenOver();
 }
 
 }  // namespace martlet::shard

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "session/mqtt/mqtt_service.h"
 #include "shard/route_connection.h"
 #include "shard/shard.h"
 
@@ -97,6 +98,7 @@ void Shard::OnRecord(std::span<const char> record) {
       if (streams_ == nullptr) admission_.StopListening();  // a stream shard has never listened
       return;
     case RecordKind::kLameDuck:
+      if (mqtt_ != nullptr) mqtt_->set_leaving(session::MqttService::Leaving::kLameDuck);
       return streams_ != nullptr ? streams_->HandOver() : clients_.SendLameDuckInfo();
     case RecordKind::kCloseOne:
       return clients_.CloseOne();
@@ -178,6 +180,7 @@ void Shard::TakeSettings(const SettingsRecord& record) {
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
   routes_.OnSettings(before.options.cluster);
   clients_.OnSettings(before, record.tell_clients);
+  if (mqtt_ != nullptr) mqtt_->OnSettings(before.options);
   api_relay_.Update();
   if (streams_ != nullptr) streams_->OnSettings(before.options);
 }
@@ -189,6 +192,7 @@ void Shard::TakeAccounts(const AccountsRecord& record) {
   for (const accounts::Change& change : changes) before.push_back(imports_.Apply(change));
   for (size_t i = 0; i < changes.size(); ++i) clients_.OnAccountChanged(changes[i].id, before[i]);
   api_relay_.OnAccountsChanged(changes);
+  if (mqtt_ != nullptr) mqtt_->OnAccountsChanged(changes);
   if (streams_ != nullptr) streams_->OnAccountsChanged(changes);
   Tell(RecordKind::kAccountsTaken);
 }
@@ -218,9 +222,14 @@ void Shard::BeginStop() {
   context_.timers.Arm(stop_timer_, kStopPatienceMs);
 }
 
+// The sessions of MQTT clients still need the streams and the routes, for their wills and records.
+bool Shard::AreClientsGone() const {
+  return clients_.none() && (mqtt_ == nullptr || mqtt_->is_idle() || !stop_timer_.armed());
+}
+
 // In the turn after the last of them: what they sent to other shards is there by then.
 void Shard::TellClientsGone() {
-  if (clients_gone_told_ || !clients_.none() || streams_lag()) return;
+  if (clients_gone_told_ || !AreClientsGone() || streams_lag()) return;
   clients_gone_told_ = true;
   Tell(RecordKind::kClientsGone);
 }

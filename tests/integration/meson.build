@@ -268,6 +268,7 @@ subdir('storage')
 subdir('replication')  # after storage, whose fault library it uses
 subdir('stream_accounts')
 subdir('tenants')
+subdir('mqtt')
 subdir('tls')
 subdir('unix_socket')
 subdir('upgrade')  # after storage too

@@ -10,6 +10,7 @@
 #include "session/leaf/leaf_handover.h"
 #include "session/leaf/leaf_link.h"
 #include "session/listener_table.h"
+#include "session/mqtt/mqtt_client.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"
 
@@ -30,7 +31,7 @@ size_t PrefetchFilters(const ClientSession& client, handover::Reader subscriptio
 
 handover::Features ClientHandover::Needs(const ClientSession& client) {
   if (!client.linked() || client.closing()) return handover::kNotExportable;
-  if (!client.is_leaf_link()) return 0;
+  if (!client.is_leaf_link()) return client.mqtt() != nullptr ? handover::kMqtt : 0;
   return client.leaf()->is_up() ? handover::kLeafLinks : handover::kNotExportable;
 }
 
@@ -51,10 +52,11 @@ void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
   ExportDetails(client, out);
   client.admission_.Export(client, out);
   client.input_.Export(out);
-  client.PrepareOutput();
+  if (link != nullptr) client.PrepareOutput();
   client.ExportOutput(out, wire);
   ExportSubscriptions(client, out);
   if (link != nullptr) LeafHandover::Export(*link, out);
+  if (client.mqtt() != nullptr) client.mqtt()->Export(out);
 }
 
 void ClientHandover::ExportSubscriptions(const ClientSession& client, handover::Writer& out) {
@@ -121,6 +123,7 @@ void ClientHandover::Import(ClientSession& client, handover::Reader& in) {
   context.clients.emplace(client.id(), &client);
   context.roster.PushBack(client);
   if (!client.is_leaf_link()) context.stats.connections.Add();
+  if (client.identity().is_mqtt()) client.StartMqtt(false);
 
   handover::Reader fields = in.Group();
   ImportDetails(client, fields);
@@ -129,6 +132,7 @@ void ClientHandover::Import(ClientSession& client, handover::Reader& in) {
   client.ImportOutput(fields);
   ImportSubscriptions(client, fields);
   if (client.is_leaf_link()) LeafHandover::Import(*client.leaf(), fields);
+  if (client.mqtt() != nullptr) client.mqtt()->Import(fields);
 }
 
 void ClientHandover::ImportDetails(ClientSession& client, handover::Reader& in) {
@@ -178,6 +182,9 @@ void ClientHandover::ImportSubscriptions(ClientSession& client, handover::Reader
   }
 }
 
-void ClientHandover::OnTakenOver(ClientSession& client) { client.admission_.OnTakenOver(client); }
+void ClientHandover::OnTakenOver(ClientSession& client) {
+  if (client.mqtt() != nullptr) client.mqtt()->OnTakenOver();
+  client.admission_.OnTakenOver(client);
+}
 
 }  // namespace martlet::session

@@ -8,6 +8,7 @@
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "session/client/audit_header.h"
+#include "session/mqtt/mqtt_service.h"
 #include "session/system/barriers.h"
 #include "session/system/latency_sampling.h"
 #include "session/system/link_requests.h"
@@ -142,7 +143,10 @@ bool ClientPublisher::MayGoOn() const {
 }
 
 void ClientPublisher::Deliver(const Message& message, const subject::MatchResult& match) {
-  if (context_.delivery->Publish(message, &client_, match)) return;
+  const bool is_taken = context_.delivery->Publish(message, &client_, match);
+  if (context_.mqtt != nullptr && message.header_bytes > 0) [[unlikely]]
+    context_.mqtt->OnNatsPublish(message, client_);
+  if (is_taken) return;
   context_.stats.unwanted.Add(message.count);
   if (!message.reply.empty()) context_.delivery->AnswerNoResponders(message, client_);
 }

@@ -9,6 +9,7 @@
 #include "session/client/client_subscriber.h"
 #include "session/leaf/leaf_link.h"
 #include "session/lower_limit.h"
+#include "session/mqtt/mqtt_client.h"
 #include "session/system/system_events.h"
 
 namespace martlet::session {
@@ -63,6 +64,13 @@ void ClientSession::DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener
   access_ = std::make_unique<LinkLogin>(*this, std::move(solicitation), opener);
 }
 
+MqttClient* ClientSession::mqtt() const { return static_cast<MqttClient*>(mqtt_output_.get()); }
+
+void ClientSession::StartMqtt(bool over_limit) {
+  format_ = Format::kMqtt;
+  mqtt_output_ = std::make_unique<MqttClient>(*this, over_limit);
+}
+
 LeafLink* ClientSession::Link() const {
   return access_ == nullptr ? nullptr : &static_cast<LinkLogin&>(*access_).link;
 }
@@ -97,6 +105,7 @@ void ClientSession::Greet() {
 
 void ClientSession::OnReady() {
   if (LeafLink* const link = leaf()) return link->OnReady();
+  if (MqttClient* const own = mqtt()) return own->StartClock();
   if (login() != nullptr) login()->StartClock();
 }
 
@@ -119,7 +128,9 @@ void ClientSession::Start(bool over_limit, const Beginning& beginning) {
     access_ = std::make_unique<ClientLogin>(*this, true);
   }
   informer_.set_shows_address(beginning.shows_address);
+  if (identity_.is_mqtt()) StartMqtt(over_limit);
   if (beginning.can_log_in) OnReady();
+  if (identity_.is_mqtt()) return;
   if (beginning.gets_info || over_limit) Greet();
   if (over_limit) return CloseForMaximumConnections();
   pinger_.Start();
@@ -163,6 +174,7 @@ void ClientSession::Detach() {
   } else if (Logs(LogLevel::kDebug)) {
     Log(LogLevel::kDebug, "Client connection closed: " + std::string(Name(close_reason())));
   }
+  if (MqttClient* const own = mqtt()) own->End();
   ClientSubscriber(*this).DropAll();
   if (admission_.connected()) TellDisconnect(*this, Name(close_reason()));
   LeaveTraffic(context().accounts[account()]);
@@ -170,6 +182,7 @@ void ClientSession::Detach() {
   pinger_.Stop();
   throttle_.Stop();
   access_.reset();
+  mqtt_output_.reset();
   ForgetRings();
   context().backlog_subjects.Forget(id());
   context().stats.closed[static_cast<size_t>(close_reason())].Add();
@@ -180,11 +193,12 @@ void ClientSession::Detach() {
 
 void ClientSession::PrepareOutput() {
   if (LeafLink* const link = leaf()) link->output().Flush(context().s2);
+  if (awaits_room_) mqtt()->OnOutputSent();
 }
 
 void ClientSession::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
   if (closing()) return;
-  if (login() != nullptr && login()->awaited() && !is_leaf_link_ &&
+  if (login() != nullptr && login()->awaited() && !is_leaf_link_ && format_ == Format::kNats &&
       !login()->MayBeginWith(bytes.front())) [[unlikely]] {
     return ClientAdmission::CloseAsUnauthorized(*this);
   }
@@ -192,6 +206,9 @@ void ClientSession::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
   BeginShare();
   if (is_leaf_link_) {
     Link()->input().OnBytes(bytes, memory);
+  } else if (format_ == Format::kMqtt) {
+    last_input_ns_ = context().now_ns;
+    mqtt()->OnBytes(bytes, memory);
   } else {
     input_.Take(*this, bytes, memory, [this] { Process(); });
   }
@@ -202,6 +219,8 @@ void ClientSession::OnResume() {
   BeginShare();
   if (LeafLink* const link = leaf()) {
     link->input().OnResume();
+  } else if (MqttClient* const own = mqtt()) {
+    own->OnResume();
   } else {
     input_.Resume(*this, [this] { Process(); });
   }
@@ -323,6 +342,7 @@ void ClientSession::SendOk() {
 
 void ClientSession::SendLine(std::string_view line) {
   if (LeafLink* const link = leaf()) return link->output().SendLine(line);
+  if (format_ == Format::kMqtt) return;
   outbound().Append(line);
   AfterAppend();
 }

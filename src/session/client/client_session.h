@@ -31,10 +31,15 @@ namespace martlet::session {
 
 class LeafLink;
 class LeafOpener;
+class MqttClient;
 
-/// One client connection, or a link to a leaf node or a hub, whose input goes to its LeafLink.
+/// One client connection. It has what shards, the monitor and an upgrade ask of any client:
+/// identity, login, subscriptions and back pressure. The input of a link goes to its LeafLink, and
+/// that of an MQTT client to its MqttClient. They are parts, not derived classes, because a
+/// WebSocket names its protocol only after the session exists.
 ///
-/// It reads operations and passes each operation or event to the part whose job it is:
+/// It reads the operations of NATS itself, and passes each operation or event to the part whose job
+/// it is:
 ///
 ///   ClientAdmission, ClientLogin            CONNECT; the user and its permissions
 ///   ClientPublisher, ClientThrottle         PUB and HPUB; pauses for slow receivers
@@ -61,6 +66,8 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   void DialLeaf(leaf::Solicitation solicitation, LeafOpener& opener);
   /// Null: it is a client, or has been detached.
   LeafLink* leaf() const { return is_leaf_link_ ? Link() : nullptr; }
+  /// Null: it is no MQTT client, has not started, or has been detached.
+  MqttClient* mqtt() const;
   /// The initial state of a client whose connection has intermediate layers.
   struct Beginning {
     bool can_log_in = true;     // false: not before OnReady()
@@ -157,7 +164,7 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
   using Session::GoOn;
   using Session::Pause;
   using Session::PauseForRings;
-  /// `line` includes its CRLF.
+  /// `line` includes its CRLF. An MQTT client gets none; it learns of an error when it is closed.
   void SendLine(std::string_view line);
   void SetWishes(const Wishes& wishes) { wishes_ = wishes; }
   void SetProtocol(uint8_t protocol) { wishes_.protocol = protocol; }
@@ -176,8 +183,10 @@ class ClientSession final : public delivery::Recipient, public base::ListNode {
  private:
   friend class ClientHandover;
   friend class LeafInput;
+  friend class MqttClient;
 
   LeafLink* Link() const;
+  void StartMqtt(bool over_limit);
   void LeaveTraffic(Account& account) const;
   void Process();
   void Execute(const proto::Op& op);

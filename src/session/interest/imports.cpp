@@ -13,10 +13,11 @@
 namespace martlet::session {
 namespace {
 
-// An exporter must not instruct the importer's JetStream, or answer for its server.
+// An exporter must not instruct the importer's JetStream or its MQTT, or answer for its server.
 bool MayImport(const subject::Filter& filter) {
   return filter.account() != subject::kGlobalAccount && filter.queue() != kPrivateGroup &&
-         !filter.text().starts_with("$SYS.") && !subject::IsReservedDestination(filter.text());
+         !filter.text().starts_with("$SYS.") && !filter.text().starts_with("$MQTT.") &&
+         !subject::IsReservedDestination(filter.text());
 }
 
 bool SameLinks(const accounts::Routing* a, const accounts::Routing* b,

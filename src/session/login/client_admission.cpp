@@ -8,6 +8,7 @@
 #include "session/client/client_session.h"
 #include "session/client/client_subscriber.h"
 #include "session/leaf/leaf_link.h"
+#include "session/mqtt/mqtt_client.h"
 #include "session/system/system_events.h"
 
 namespace martlet::session {
@@ -21,10 +22,13 @@ bool HasCredentials(const proto::ConnectInfo& info) {
 
 // For a client that stays after a reload or a push.
 void ApplyNewRights(ClientSession& client) {
+  MqttClient* const mqtt = client.mqtt();
+  if (mqtt != nullptr) mqtt->OnRightsChanged();
   ClientSubscriber(client).DropForbidden();
   const auth::Membership* const limits = client.account_limits();
+  const size_t count = mqtt != nullptr ? mqtt->filters() : client.subscriptions().size();
   if (client.closing() || limits == nullptr || limits->max_subscriptions < 0 ||
-      static_cast<int64_t>(client.subscriptions().size()) <= limits->max_subscriptions) {
+      static_cast<int64_t>(count) <= limits->max_subscriptions) {
     return;
   }
   client.Log(LogLevel::kInfo, "maximum subscriptions exceeded");
@@ -53,6 +57,10 @@ void ClientAdmission::OnConnect(ClientSession& client, std::string_view text) {
     client.Log(LogLevel::kError, std::string(parsed.message()));
     return client.Close(CloseReason::kProtocolViolation);
   }
+  OnConnect(client, std::move(info));
+}
+
+void ClientAdmission::OnConnect(ClientSession& client, proto::ConnectInfo info) {
   if (const proto::WebsocketClient* web = client.identity().websocket()) {
     if (info.user.empty()) info.user = web->user;
     if (info.pass.empty()) info.pass = web->password;
@@ -106,7 +114,7 @@ void ClientAdmission::OnLogin(ClientSession& client, ClientLogin::Answer answer)
 
 void ClientAdmission::FinishConnect(ClientSession& client, const proto::ConnectInfo& info,
                                     ClientLogin::Answer answer) {
-  client.pinger().StartEarly();
+  if (client.mqtt() == nullptr) client.pinger().StartEarly();
   const bool accepted = AcceptConnect(client, info, answer);
   if (accepted) client.SetProtocol(static_cast<uint8_t>(info.protocol));
   // Other accounts are told who sends a request, so a client must not keep an earlier user's name.
@@ -116,6 +124,7 @@ void ClientAdmission::FinishConnect(ClientSession& client, const proto::ConnectI
   if (!std::exchange(connected_, true) || names_user) client.Identify(info);
   if (accepted && client.wishes().verbose) client.SendOk();
   if (accepted) TellConnect(client);
+  if (accepted && client.mqtt() != nullptr) client.mqtt()->OnAdmitted();
 }
 
 void ClientAdmission::CloseAsUnauthorized(ClientSession& client, CloseReason reason) {

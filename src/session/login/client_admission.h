@@ -23,6 +23,8 @@ class ClientAdmission {
  public:
   /// `text` is the JSON of a CONNECT. A second one drops the client's subscriptions.
   void OnConnect(ClientSession& client, std::string_view text);
+  /// The same for a CONNECT that has been read, of NATS or of MQTT.
+  void OnConnect(ClientSession& client, proto::ConnectInfo info);
   /// Continues the CONNECT or reload that has waited for this record, if there still is one.
   void OnPasswordChecked(ClientSession& client, const PasswordCheckedRecord& record);
   /// Acts on an answer of the login: to a CONNECT, or after a change of the settings or the

@@ -1,0 +1,307 @@
+#include "session/mqtt/consumer_feed.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "mqtt/packet_ids.h"
+#include "mqtt/topic.h"
+#include "session/client/client_session.h"
+#include "session/mqtt/mqtt_account.h"
+#include "session/mqtt/mqtt_client.h"
+#include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/mqtt_sender.h"
+#include "session/mqtt/mqtt_service.h"
+#include "session/mqtt/session_feeds.h"
+
+namespace martlet::session {
+namespace {
+
+constexpr uint64_t kPullMs = 5000;
+
+}  // namespace
+
+ConsumerFeed::ConsumerFeed(SessionFeeds& feeds, std::string key,
+                           const mqtt::StoredConsumer& consumer, bool is_new)
+    : feeds_(feeds),
+      key_(std::move(key)),
+      name_(consumer.name),
+      deliver_subject_(consumer.deliver_subject),
+      id_range_(mqtt::RangeOf(name_)),
+      is_new_(is_new) {}
+
+std::string_view ConsumerFeed::group() const { return mqtt::SplitFilter(key_).group; }
+
+void ConsumerFeed::Start() {
+  if (exists_ || call_ != nullptr) return;
+  std::exchange(is_new_, false) ? Create() : LookUp();
+}
+
+void ConsumerFeed::LookUp(uint64_t delay_ms) {
+  MqttAccount& account = feeds_.account();
+  account.api().Send(
+      call_,
+      {.subject = account.ApiSubject("CONSUMER.INFO", mqtt::StreamOfConsumer(name_), name_),
+       .delay_ms = delay_ms},
+      [this](const mqtt::ApiReply& reply) {
+        reply.error == mqtt::ApiError::kConsumerNotFound ? Create() : OnInfo(reply);
+      });
+}
+
+// Its stream may be new as well, and count from the beginning.
+void ConsumerFeed::Create() {
+  MqttAccount& account = feeds_.account();
+  const std::string_view stream = mqtt::StreamOfConsumer(name_);
+  feeds_.sender().Forget(*this);
+  position_ = {};
+  unconfirmed_.clear();
+  account.api().Send(call_,
+                     {.subject = account.ApiSubject("CONSUMER.CREATE", stream, name_),
+                      .body = mqtt::CreateConsumerBody(stream, feeds_.ConfigOf(*this))},
+                     [this](const mqtt::ApiReply& reply) { OnInfo(reply); });
+}
+
+void ConsumerFeed::OnInfo(const mqtt::ApiReply& reply) {
+  if (!reply.ok()) {
+    if (reply.is_temporary) LookUp(mqtt_limits::kRetryMs);
+    return feeds_.OnFailed(*this, reply);  // which may delete this
+  }
+  exists_ = true;
+  if (is_shared()) {
+    Listen();
+    Pull();
+  } else {
+    const mqtt::ConsumerInfo info = mqtt::ReadConsumerInfo(reply.body);
+    const bool resets = position_.Start(info);
+    is_caught_up_ |= !resets && info.undelivered == 0;
+    if (!is_suspended_) resets ? Reset() : Listen();
+    feeds_.sender().OnSettled();
+  }
+  feeds_.OnProgress();
+}
+
+void ConsumerFeed::Reset() {
+  // Against a loop with a subscriber that takes the first deliveries away.
+  constexpr uint64_t kIntervalMs = 50;
+  if (call_ != nullptr) return;
+  MqttAccount& account = feeds_.account();
+  const uint64_t now = account.context().timers.now();
+  const uint64_t delay_ms = reset_ms_ != 0 && now < reset_ms_ + kIntervalMs ? kIntervalMs : 0;
+  reset_ms_ = now + delay_ms;
+  position_.AwaitReset();
+  account.api().Send(
+      call_,
+      {.subject = account.ApiSubject("CONSUMER.RESET", mqtt::StreamOfConsumer(name_), name_),
+       .delay_ms = delay_ms,
+       .repairs = false},
+      [this](const mqtt::ApiReply& reply) {
+        if (!reply.ok()) return LookUp(reply.is_temporary ? 0 : mqtt_limits::kRetryMs);
+        if (!is_suspended_) Listen();
+        if (is_caught_up_) return;
+        const mqtt::ConsumerInfo info = mqtt::ReadConsumerInfo(reply.body);
+        is_caught_up_ = info.undelivered + info.unacknowledged == 0;
+        feeds_.OnProgress();
+      });
+}
+
+void ConsumerFeed::Listen() {
+  MqttAccount& account = feeds_.account();
+  account.bus().Open(inbox_, account.id(),
+                     is_shared() ? feeds_.PullSubject(*this) : deliver_subject_,
+                     [this](const BusMessage& message) { OnMessage(message); });
+}
+
+void ConsumerFeed::OnRoom() {
+  if (is_shared()) return Pull();
+  if (!std::exchange(is_suspended_, false)) return;
+  position_.can_reset ? Reset() : Listen();
+}
+
+void ConsumerFeed::Pull() {
+  constexpr size_t kBatchMax = 256;
+  MqttAccount& account = feeds_.account();
+  MqttSender& sender = feeds_.sender();
+  if (pulled_ > 0 || !exists_ || call_ != nullptr) return;
+  if (sender.room() == 0 || sender.is_backed_up()) return feeds_.AwaitRoom(*this);
+  pulled_ = static_cast<uint32_t>(std::min(
+      {sender.room(), kBatchMax, std::max<size_t>(sender.WaitingBytesMax() / largest_bytes_, 1)}));
+  const bool is_taken = account.bus().Send(
+      account.id(), account.ApiSubject("CONSUMER.MSG.NEXT", mqtt::kMessageStream, name_),
+      feeds_.PullSubject(*this), {},
+      R"({"batch":)" + std::to_string(pulled_) + R"(,"expires":)" +
+          std::to_string(kPullMs * 1'000'000) + "}");
+  account.context().timers.Arm(pull_timer_, is_taken ? kPullMs + 1000 : 100);
+}
+
+void ConsumerFeed::OnPullTimeout() {
+  pulled_ = 0;
+  if (call_ == nullptr) LookUp();
+}
+
+void ConsumerFeed::OnMessage(const BusMessage& message) {
+  const std::optional<mqtt::DeliveryInfo> at = mqtt::ReadDeliveryInfo(message.reply);
+  if (!at) {
+    const int status = mqtt::StatusOf(message.headers);
+    if (!is_shared() || status == 0 || status == 100) return;
+    // Anything but the end of a request may mean that the consumer is gone.
+    pulled_ = 0;
+    pull_timer_.Disarm();
+    if (call_ == nullptr) status == 408 ? Pull() : LookUp(100);
+    return;
+  }
+  if (at->consumer != name_) return;
+  if (ack_prefix_ != at->prefix) ack_prefix_ = at->prefix;
+  if (!is_shared()) return OnPushed(*at, message);
+  largest_bytes_ = std::max(largest_bytes_, static_cast<uint32_t>(message.body.size()));
+  if (!Offer(*at, message, true)) GiveBack(at->sequence, at->delivery);
+  if (pulled_ > 0 && --pulled_ == 0) {
+    pull_timer_.Disarm();
+    Pull();
+  }
+}
+
+void ConsumerFeed::OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& message) {
+  using Verdict = mqtt::ConsumerPosition::Verdict;
+  const Verdict verdict = position_.Judge(at);
+  if (verdict == Verdict::kGap) return Reset();
+  // An overdue message that is not known here was lost on its way, or its ack was.
+  const bool is_new = verdict != Verdict::kSeen && !unconfirmed_.contains(at.sequence);
+  if (has_releases()) {
+    position_.Take(at);
+    feeds_.sender().OnRelease(*this, at, message.headers, is_new,
+                              [this](std::string_view name) { return feeds_.Find(name); });
+    if (at.pending == 0 && !std::exchange(is_caught_up_, true)) feeds_.OnProgress();
+  } else if (Offer(at, message, is_new)) {
+    position_.Take(at);
+  } else {
+    is_suspended_ = true;
+    inbox_.Close();
+    feeds_.AwaitRoom(*this);
+  }
+}
+
+// Returns false if the sender has no room.
+bool ConsumerFeed::Offer(const mqtt::DeliveryInfo& at, const BusMessage& message, bool is_new) {
+  std::string_view subject = message.stored_subject;
+  const bool has_subject = subject.starts_with(mqtt::kMessagePrefix);
+  subject.remove_prefix(has_subject ? mqtt::kMessagePrefix.size() : 0);
+  const MqttSender::Offer offer = {.feed = this,
+                                   .sequence = at.sequence,
+                                   .delivery = at.delivery,
+                                   .options = options_,
+                                   .dup = position_.IsDuplicate(at),
+                                   .subject = subject,
+                                   .headers = message.headers,
+                                   .body = message.body};
+  MqttSender& sender = feeds_.sender();
+  if (sender.Repeat(offer, at.count > 1)) return true;
+  if (!is_new || !has_subject ||
+      (subject.starts_with('$') &&
+       mqtt::HidesFromWildcard(mqtt::SplitFilter(key_).subject, subject))) {
+    Ack(at.sequence, at.delivery);
+    return true;
+  }
+  if (options_.qos == 2) unconfirmed_.try_emplace(at.sequence);
+  if (sender.Take(offer)) return true;
+  unconfirmed_.erase(at.sequence);
+  return false;
+}
+
+// JetStream reads only the two sequences.
+std::string ConsumerFeed::AckSubject(uint64_t sequence, uint64_t delivery) const {
+  std::string subject;
+  subject.reserve(ack_prefix_.size() + 48);
+  subject.append(ack_prefix_).append("1");
+  for (const uint64_t number : {sequence, delivery}) {
+    std::array<char, 21> digits = {'.'};
+    subject.append(digits.data(), std::to_chars(digits.data() + 1, digits.end(), number).ptr);
+  }
+  return subject.append(".0.0");
+}
+
+void ConsumerFeed::Signal(uint64_t sequence, uint64_t delivery, std::string_view body) const {
+  MqttAccount& account = feeds_.account();
+  if (!ack_prefix_.empty())
+    account.bus().PublishOnce(account.id(), AckSubject(sequence, delivery), {}, {}, body);
+}
+
+void ConsumerFeed::Ack(uint64_t sequence, uint64_t delivery) {
+  if (ack_prefix_.empty() || (options_.qos < 2 && !unconfirmed_.contains(sequence)))
+    return Signal(sequence, delivery, {});
+  feeds_.account().api().Send(unconfirmed_[sequence],
+                              {.subject = AckSubject(sequence, delivery), .repairs = false},
+                              [this, sequence, delivery](const mqtt::ApiReply& reply) {
+                                if (!reply.ok()) {
+                                  if (call_ == nullptr) LookUp();
+                                  return Ack(sequence, delivery);
+                                }
+                                unconfirmed_.erase(sequence);
+                                feeds_.sender().OnSettled();
+                              });
+}
+
+void ConsumerFeed::Skip(uint64_t sequence, uint64_t delivery) {
+  // Another member may be allowed to have it.
+  is_shared() ? Signal(sequence, delivery, R"(-NAK {"delay":1000000000})")
+              : Ack(sequence, delivery);
+}
+
+void ConsumerFeed::GiveBack(uint64_t sequence, uint64_t delivery) {
+  if (is_shared()) Signal(sequence, delivery, "-NAK");
+}
+
+void ConsumerFeed::KeepAlive(uint64_t sequence, uint64_t delivery) {
+  Signal(sequence, delivery, "+WPI");
+}
+
+bool ConsumerFeed::IsSettled(uint64_t sequence) const {
+  return position_.last_sequence >= sequence &&
+         (unconfirmed_.empty() || unconfirmed_.begin()->first > sequence);
+}
+
+void ConsumerFeed::Export(handover::Writer& out) const {
+  out.Text(ack_prefix_);
+  for (const uint64_t number : {position_.next_delivery, position_.last_sequence,
+                                position_.sent_before, uint64_t{pulled_}}) {
+    out.Number(number);
+  }
+  // One that waits for an answer begins again.
+  for (const bool flag : {position_.can_reset, exists_ && call_ == nullptr, is_caught_up_,
+                          is_suspended_, inbox_.is_open()}) {
+    out.Flag(flag);
+  }
+  const handover::Writer::Group all(out);
+  for (const auto& [sequence, call] : unconfirmed_) {
+    out.Number(sequence);
+    out.Flag(call != nullptr);
+  }
+}
+
+void ConsumerFeed::Import(handover::Reader& in) {
+  ack_prefix_ = in.Text();
+  if (!ack_prefix_.empty() &&
+      (!ack_prefix_.starts_with("$JS.ACK.") || !handover::IsWord(ack_prefix_)))
+    return in.Fail("an MQTT consumer has an invalid ack subject");
+  for (uint64_t* number :
+       {&position_.next_delivery, &position_.last_sequence, &position_.sent_before})
+    *number = in.Number();
+  pulled_ = in.As<uint32_t>();
+  for (bool* flag : {&position_.can_reset, &exists_, &is_caught_up_, &is_suspended_})
+    *flag = in.Flag();
+  if (in.Flag()) Listen();
+  for (handover::Reader all = in.Group(); all.more();) {
+    const uint64_t sequence = all.Number();
+    unconfirmed_.try_emplace(sequence);
+    if (all.Flag()) acks_to_repeat_.push_back(sequence);
+  }
+}
+
+void ConsumerFeed::OnTakenOver() {
+  for (const uint64_t sequence : std::exchange(acks_to_repeat_, {})) Ack(sequence, 1);
+  if (is_suspended_) feeds_.AwaitRoom(*this);
+  if (!is_shared()) return;
+  pulled_ > 0 ? feeds_.account().context().timers.Arm(pull_timer_, kPullMs + 1000) : Pull();
+}
+
+}  // namespace martlet::session

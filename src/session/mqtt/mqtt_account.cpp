@@ -1,0 +1,166 @@
+#include "session/mqtt/mqtt_account.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/mqtt_service.h"
+#include "session/mqtt/mqtt_session.h"
+
+namespace martlet::session {
+namespace {
+
+// $MQTT.JSA.{origin}.{kind}.{first}.{second}
+struct ReplySubject {
+  explicit ReplySubject(std::string_view subject) {
+    subject.remove_prefix(mqtt::kReplyPrefix.size());
+    for (std::string_view* token : {&origin, &kind, &first, &second}) {
+      *token = subject.substr(0, subject.find('.'));
+      subject.remove_prefix(std::min(token->size() + 1, subject.size()));
+    }
+  }
+  std::string_view origin, kind, first, second;
+};
+
+// 0: it is none.
+uint64_t NumberIn(std::string_view token) {
+  uint64_t number = 0;
+  const auto result = std::from_chars(token.data(), token.data() + token.size(), number);
+  return result.ptr == token.data() + token.size() ? number : 0;
+}
+
+}  // namespace
+
+std::string MqttAccount::DomainToken(const ShardContext& context, AccountId account) {
+  const Options& options = *context.options;
+  const auto own = options.default_js_domains.find(context.accounts[account].name);
+  std::string domain = own != options.default_js_domains.end() ? own->second : std::string();
+  if (domain.empty()) domain = options.mqtt.js_domain;
+  if (domain.empty()) domain = options.jetstream.domain;
+  return domain.empty() ? domain : domain + ".";
+}
+
+MqttAccount::MqttAccount(MqttService& service, AccountId id)
+    : service_(service),
+      id_(id),
+      reply_prefix_(std::string(mqtt::kReplyPrefix) + service.origin() + "."),
+      domain_token_(DomainToken(service.context(), id)) {
+  const JetStreamOptions& own = context().options->jetstream;
+  has_local_streams_ = own.enabled && domain_token_ == (own.domain.empty() ? "" : own.domain + ".");
+  // Only a client's requests are translated from the spelling with the server's own domain.
+  api_prefix_ = "$JS." + (has_local_streams_ ? "" : domain_token_) + "API.";
+  bus().Open(replies_, id, reply_prefix_ + ">",
+             [this](const BusMessage& message) { OnReply(message); });
+}
+
+ShardContext& MqttAccount::context() const { return service_.context(); }
+MqttBus& MqttAccount::bus() const { return service_.bus(); }
+
+std::string MqttAccount::ApiSubject(std::string_view operation, std::string_view stream,
+                                    std::string_view consumer) const {
+  std::string subject = api_prefix_;
+  subject.append(operation).append(".").append(stream);
+  return consumer.empty() ? subject : subject.append(".").append(consumer);
+}
+
+std::string MqttAccount::SessionSubject(std::string_view hash) const {
+  return std::string(mqtt::kSessionPrefix).append(domain_token_).append(hash);
+}
+
+bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {
+  if (reply.sequence == 0) return false;
+  // Without a JetStream or a domain of its own, the server cannot know the right one.
+  if (domain_token_.empty()) return has_local_streams_ && !reply.domain.empty();
+  return reply.domain != std::string_view(domain_token_).substr(0, domain_token_.size() - 1);
+}
+
+void MqttAccount::OnReply(const BusMessage& message) {
+  const ReplySubject subject(message.subject);
+  if (subject.kind == "W") {
+    if (StoreQueue* const queue = service_.FindQueue(NumberIn(subject.first)))
+      queue->OnReply(NumberIn(subject.second), *this, message);
+  } else if (subject.kind == "R" || subject.kind == "SP") {
+    api_.OnReply(NumberIn(subject.kind == "R" ? subject.first : subject.second), message);
+  } else if (subject.kind == "LOST") {
+    MqttSession* const session = FindSession(subject.first);
+    if (session != nullptr && session->record().connection == message.body) session->OnLost();
+  }
+}
+
+MqttSession* MqttAccount::FindSession(std::string_view hash) const {
+  const auto found = sessions_.find(hash);
+  return found == sessions_.end() ? nullptr : found->second;
+}
+
+void MqttAccount::AddSession(MqttSession& session, bool announces) {
+  if (!connect_notices_.is_open()) {
+    const std::string any = std::string(mqtt::kReplyPrefix) + "*.";
+    bus().Open(connect_notices_, id_, any + "CONNECT.*.*",
+               [this](const BusMessage& message) { OnConnectNotice(message); });
+    bus().Open(save_notices_, id_, any + "SP.*.*",
+               [this](const BusMessage& message) { OnSaveNotice(message); });
+  }
+  MqttSession*& place = sessions_[session.hash()];
+  if (MqttSession* const before = std::exchange(place, &session)) before->OnTakeover();
+  if (!announces) return;
+  const mqtt::SessionRecord& record = session.record();
+  bus().PublishOnce(
+      id_, reply_prefix_ + "CONNECT." + session.hash() + "." + std::to_string(record.connected_ms),
+      {}, {}, domain_token_ + record.client_id);
+}
+
+void MqttAccount::RemoveSession(const MqttSession& session) {
+  if (FindSession(session.hash()) == &session) sessions_.erase(session.hash());
+}
+
+// It needs no JetStream, so it also works for clean sessions, and without a quorum.
+void MqttAccount::OnConnectNotice(const BusMessage& message) {
+  // A notice can be late. Clocks decide only then, because they may differ.
+  constexpr int64_t kLateMs = 5000;
+  const ReplySubject subject(message.subject);
+  MqttSession* const session = FindSession(subject.first);
+  if (session == nullptr || subject.origin == service_.origin()) return;
+  const mqtt::SessionRecord& own = session->record();
+  if (message.body != domain_token_ + own.client_id) return;
+  const bool is_late = NumberIn(subject.second) < static_cast<uint64_t>(own.connected_ms) &&
+                       mqtt_limits::UnixMs() < own.connected_ms + kLateMs;
+  if (!is_late) session->OnTakeover();
+}
+
+// The answer of the stream to another server, which has saved a session. nats-server sends no other
+// notice.
+void MqttAccount::OnSaveNotice(const BusMessage& message) {
+  const ReplySubject subject(message.subject);
+  MqttSession* const session = FindSession(subject.first);
+  if (session == nullptr || subject.origin == service_.origin()) return;
+  const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
+  if (reply.ok() && !IsOfOtherDomain(reply))
+    session->OnSavedElsewhere(reply.sequence, /*was_announced=*/NumberIn(subject.second) != 0);
+}
+
+void MqttAccount::TellLost(std::string_view origin, std::string_view hash,
+                           std::string_view connection) const {
+  bus().PublishOnce(id_,
+                    std::string(mqtt::kReplyPrefix).append(origin).append(".LOST.").append(hash),
+                    {}, {}, connection);
+}
+
+void MqttAccount::WakeSweepers() {
+  constexpr uint64_t kGatherMs = 200;
+  if (!wake_timer_.armed()) context().timers.Arm(wake_timer_, kGatherMs);
+}
+
+void MqttAccount::SendWakeUp() { bus().Send(id_, kSweepSubject, {}, {}, {}); }
+
+void MqttAccount::Log(base::LogLevel level, const std::string& text) const {
+  context().log.Write(level, text);
+}
+
+void MqttAccount::LogRarely(const std::string& text) {
+  constexpr uint64_t kWarningIntervalMs = 5000;
+  if (context().timers.now() < next_warning_ms_) return;
+  next_warning_ms_ = context().timers.now() + kWarningIntervalMs;
+  Log(base::LogLevel::kWarning, text);
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,184 @@
+#include "session/mqtt/mqtt_session.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "session/client/client_session.h"
+#include "session/mqtt/mqtt_account.h"
+#include "session/mqtt/mqtt_client.h"
+#include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/mqtt_service.h"
+#include "session/mqtt/publication.h"
+
+namespace martlet::session {
+
+MqttSession::MqttSession(MqttAccount& account, uint64_t number, MqttClient* client,
+                         mqtt::SessionRecord record, bool resumes)
+    : account_(account),
+      number_(number),
+      client_(client),
+      waits_for_store_(resumes || record.expiry_s != 0),
+      since_ms_(account.context().timers.now()),
+      store_(account, *this, std::move(record), resumes) {}
+
+MqttSession::~MqttSession() { account_.RemoveSession(*this); }
+
+std::string MqttSession::PresenceSubject() const {
+  return "$MQTT.live." + account_.domain_token() + hash();
+}
+
+void MqttSession::Begin(bool is_id_assigned) {
+  account_.AddSession(*this, !is_id_assigned);
+  if (!is_id_assigned) return AwaitPredecessor();
+  store_.SkipLoad();
+  Claim();
+}
+
+void MqttSession::AwaitPredecessor() {
+  constexpr uint64_t kWaitMs = 1000;
+  base::TimerWheel& timers = account_.context().timers;
+  const uint64_t waited = timers.now() - since_ms_;
+  const std::string subject = PresenceSubject();
+  if (waited < kWaitMs && account_.bus().HasInterest(account_.id(), subject, subject))
+    return timers.Arm(timer_, 1 + waited / 8);
+  account_.bus().Open(presence_, account_.id(), subject);
+  Claim();
+}
+
+void MqttSession::Claim() {
+  stage_ = waits_for_store_ ? Stage::kClaiming : Stage::kConnected;
+  if (!waits_for_store_) {
+    store_.Settle();
+    client_->OnSessionReady(false);
+  }
+  store_.Continue();
+}
+
+void MqttSession::OnStored(SessionStore::Outcome outcome) {
+  using Outcome = SessionStore::Outcome;
+  // The record of a client that has left must not say for ever that it is connected.
+  constexpr uint64_t kLastSaveMs = 3'600'000;
+  if (outcome == Outcome::kLost) OnLost();
+  const mqtt::Reason reason = outcome == Outcome::kSaved     ? mqtt::Reason::kSuccess
+                              : outcome == Outcome::kRefused ? mqtt::Reason::kQuotaExceeded
+                                                             : mqtt::Reason::kServerUnavailable;
+  if (stage_ == Stage::kEnded) {
+    if (outcome == Outcome::kNoAnswer && store_.has_written() &&
+        account_.context().timers.now() < since_ms_ + kLastSaveMs) {
+      presence_.Close();
+      store_.Continue(mqtt_limits::kRetryMs);
+    }
+    return FinishIfStored();
+  }
+  if (outcome == Outcome::kLost) return;
+  if (stage_ == Stage::kClaiming) {
+    // Without JetStream there is nothing to resume.
+    const bool needs_nothing = outcome == Outcome::kNoJetStream && record().expiry_s == 0;
+    if (outcome != Outcome::kSaved && !needs_nothing) return client_->OnSessionRefused(reason);
+    stage_ = Stage::kConnected;
+    store_.Settle();
+    return client_->OnSessionReady(store_.is_resumed());
+  }
+  if (outcome == Outcome::kNoAnswer) {
+    store_.Continue(mqtt_limits::kRetryMs);
+  } else if (!store_.has_written() && !record().will) {
+    presence_.Close();
+  } else if (!presence_.is_open()) {
+    account_.bus().Open(presence_, account_.id(), PresenceSubject());
+  }
+  client_->OnSaved(reason);
+}
+
+void MqttSession::OnWillDue(const mqtt::Will& will) { PublishWill(will, nullptr, writes_); }
+
+void MqttSession::OnTakeover() {
+  if (client_ != nullptr) client_->OnTakeover();
+}
+
+void MqttSession::OnSavedElsewhere(uint64_t sequence, bool was_announced) {
+  if (!store_.IsReplacedBy(sequence, was_announced)) return;
+  store_.Abandon();
+  OnTakeover();
+}
+
+void MqttSession::OnLost() {
+  store_.Abandon();
+  record().will.reset();
+  OnTakeover();
+}
+
+void MqttSession::End(Ending ending) {
+  constexpr int64_t kReturnMs = 60'000;
+  mqtt::SessionRecord& own = record();
+  account_.RemoveSession(*this);
+  timer_.Disarm();
+  const Stage before = std::exchange(stage_, Stage::kEnded);
+  const ClientSession* const client = client_ == nullptr ? nullptr : &client_->client();
+  client_ = nullptr;
+  since_ms_ = account_.context().timers.now();
+  if (before != Stage::kConnected && !store_.has_written()) store_.Abandon();
+  store_.Settle();
+
+  if (before != Stage::kConnected || ending == Ending::kWithoutWill ||
+      (own.will && client != nullptr && !client->HasPublishPermission(own.will->subject))) {
+    own.will.reset();
+  }
+  const bool may_return = ending == Ending::kForUpgrade && own.will;
+  const bool is_delayed =
+      own.will && own.will->delay_s > 0 && own.expiry_s > 0 && !store_.is_abandoned();
+  if (own.will && !may_return && !is_delayed)
+    PublishWill(*std::exchange(own.will, std::nullopt), client, writes_);
+  own.disconnected_ms = mqtt_limits::UnixMs() + (may_return ? kReturnMs : 0);
+  own.has_ended = own.expiry_s == 0 && !may_return;
+  // A clean session that has not been saved may still have to discard an earlier one.
+  store_.has_written() || !own.has_ended ? store_.Save() : store_.SaveOnlyToDiscard();
+  FinishIfStored();
+}
+
+void MqttSession::FinishIfStored() {
+  if (stage_ != Stage::kEnded || store_.is_busy() || !writes_.empty()) return;
+  presence_.Close();
+  account_.service().Release(*this);
+}
+
+void MqttSession::OnAckDue(StoreQueue::Write& write) {
+  if (client_ != nullptr) client_->OnAckDue(write);
+}
+
+void MqttSession::OnStoreProgress() {
+  client_ != nullptr ? client_->OnStoreProgress() : FinishIfStored();
+}
+
+Recipient* MqttSession::publisher() { return client_ == nullptr ? nullptr : &client_->client(); }
+
+void MqttSession::Export(handover::Writer& out) const {
+  out.Enum(stage_);
+  out.Flag(waits_for_store_);
+  out.Flag(presence_.is_open());
+  store_.Export(out);
+  writes_.Export(out);
+  const handover::Writer::Group client(out);
+  if (client_ != nullptr) client_->ExportSession(out);
+}
+
+void MqttSession::Import(handover::Reader& in) {
+  stage_ = in.Enum(Stage::kEnded);
+  waits_for_store_ = in.Flag();
+  if (in.Flag()) account_.bus().Open(presence_, account_.id(), PresenceSubject());
+  store_.Import(in);
+  writes_.Import(in);
+  handover::Reader client = in.Group();
+  if (stage_ == Stage::kEnded || !in.ok()) client_ = nullptr;
+  if (client_ == nullptr) return;
+  account_.AddSession(*this, false);
+  client_->ImportSession(*this, client);
+}
+
+void MqttSession::OnTakenOver() {
+  if (client_ == nullptr && stage_ != Stage::kEnded) return End(Ending::kForUpgrade);
+  if (stage_ == Stage::kWaiting) return AwaitPredecessor();
+  store_.Continue();
+  FinishIfStored();
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,346 @@
+#include "session/mqtt/mqtt_subscriber.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/go_text.h"
+#include "mqtt/topic.h"
+#include "session/client/client_session.h"
+#include "session/lower_limit.h"
+#include "session/mqtt/mqtt_account.h"
+#include "session/mqtt/mqtt_client.h"
+#include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/mqtt_sender.h"
+#include "session/mqtt/mqtt_session.h"
+
+namespace martlet::session {
+
+using mqtt::PacketType;
+using mqtt::Reason;
+
+MqttSubscriber::MqttSubscriber(MqttClient& client, MqttSender& sender)
+    : mqtt_(client),
+      sender_(sender),
+      feeds_(client, sender, *this),
+      retained_(client, sender, [this] { Continue(); }) {
+  sender.set_on_room([this] {
+    feeds_.OnRoom();
+    retained_.Continue();
+  });
+}
+
+mqtt::SessionRecord& MqttSubscriber::record() const { return mqtt_.session().record(); }
+
+void MqttSubscriber::Restore() {
+  // The record may be another user's, or from a server with other limits.
+  bool is_changed = std::erase_if(record().filters, [this](const auto& filter) {
+                      return !MaySubscribe(filter.first);
+                    }) > 0;
+  for (auto& [key, options] : record().filters) {
+    if (!mqtt::SplitFilter(key).group.empty()) options.qos = std::min<uint8_t>(options.qos, 1);
+    has_no_local_ |= options.no_local;
+    Listen(key, options, true);
+  }
+  is_changed |= feeds_.Restore();
+  is_changed ? mqtt_.session().Save() : feeds_.Start();
+}
+
+bool MqttSubscriber::MaySubscribe(std::string_view key) const {
+  const ClientSession& client = mqtt_.client();
+  const Options& options = *client.context().options;
+  const mqtt::FilterParts parts = mqtt::SplitFilter(key);
+  if (!subject::IsValidFilter(parts.subject) || !mqtt_limits::FitsAsSubject(key.size(), options) ||
+      parts.subject.starts_with("$MQTT.") || parts.group == "_sys_") {
+    return false;
+  }
+  if (options.max_subscription_tokens > 0 &&
+      subject::CountTokens(parts.subject) > options.max_subscription_tokens) {
+    return false;
+  }
+  const auth::Permissions* const allowed = client.permissions();
+  return allowed == nullptr ||
+         (allowed->MaySubscribe(parts.subject, parts.group) &&
+          (parts.parent.empty() || allowed->MaySubscribe(parts.parent, parts.group)));
+}
+
+// `record_bytes` is 0 until it is needed.
+Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos, size_t& record_bytes) const {
+  constexpr size_t kConsumerBytes = 512;
+  const ClientSession& client = mqtt_.client();
+  ShardContext& context = client.context();
+  if (!MaySubscribe(key)) {
+    client.Log(base::LogLevel::kError, "Subscription Violation - Subject " + base::GoQuote(key));
+    return Reason::kNotAuthorized;
+  }
+  const auto known = record().filters.find(key);
+  if (known != record().filters.end() && (known->second.qos > 0 || qos == 0))
+    return Reason::kSuccess;
+  int64_t limit = context.options->max_subscriptions == 0 ? -1 : context.options->max_subscriptions;
+  if (const auth::Membership* const limits = client.account_limits())
+    limit = LowerLimit(limit, limits->max_subscriptions);
+  bool is_full = context.outbox.interconnect().memory().is_short() ||
+                 (known == record().filters.end() && limit >= 0 &&
+                  static_cast<int64_t>(record().filters.size()) >= limit);
+  // The record is one message.
+  if ((qos > 0 || record().expiry_s != 0) && context.options->max_payload_bytes > 0) {
+    if (record_bytes == 0) record_bytes = record().EstimatedBytes();
+    const size_t more = 5 * key.size() + (qos > 0 ? kConsumerBytes : 80);
+    is_full |= record_bytes + more > static_cast<size_t>(context.options->max_payload_bytes);
+    if (!is_full) record_bytes += more;
+  }
+  if (is_full) client.Log(base::LogLevel::kError, "maximum subscriptions exceeded");
+  return is_full ? Reason::kQuotaExceeded : Reason::kSuccess;
+}
+
+void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) {
+  ShardContext& context = mqtt_.client().context();
+  // What other shards have published before is in front of it.
+  context.drain_inbound();
+  const bool subscribes = type == PacketType::kSubscribe;
+  request_ = std::make_unique<Request>(
+      Request{subscribes ? PacketType::kSuback : PacketType::kUnsuback, request.packet_id});
+  bool saves = false;
+  size_t record_bytes = 0;
+  for (const mqtt::Subscribe::Entry& entry : request.entries) {
+    ++context.operation_steps;
+    Item& item = request_->items.emplace_back();
+    if (!mqtt::FilterToSubject(entry.filter, item.key) ||
+        !subject::IsValidFilter(mqtt::SplitFilter(item.key).subject)) {
+      item.reason = Reason::kInvalidFilter;
+      continue;
+    }
+    const auto known = record().filters.find(item.key);
+    if (known != record().filters.end()) item.before = known->second;
+    if (subscribes) {
+      saves |= Subscribe(entry, item, record_bytes);
+    } else if (item.before) {
+      saves |= SetFilter(item.key, std::nullopt);
+      ApplyToIndex(item);
+    } else {
+      item.reason = Reason::kNoSubscriptionExisted;
+    }
+  }
+  if (saves) {
+    mqtt_.session().Save();
+  } else {
+    request_->step = Request::Step::kCreating;
+    Continue();
+  }
+  mqtt_.UpdatePause();
+}
+
+// Returns whether the record has to be saved.
+bool MqttSubscriber::Subscribe(const mqtt::Subscribe::Entry& entry, Item& item,
+                               size_t& record_bytes) {
+  using Retained = mqtt::Subscribe::Retained;
+  const bool is_shared = !mqtt::SplitFilter(item.key).group.empty();
+  mqtt::FilterOptions options = entry.options;
+  // A group that also has members with QoS 0 can get a message twice.
+  if (is_shared || mqtt_.client().context().options->mqtt.downgrade_qos2_subscribe)
+    options.qos = std::min<uint8_t>(options.qos, 1);
+  if (mqtt_.is_bridge() && !is_shared) options.no_local = options.retain_as_published = true;
+  item.reason = Admit(item.key, options.qos, record_bytes);
+  if (IsFailure(item.reason)) return false;
+  item.reason = static_cast<Reason>(options.qos);
+  item.wants_retained = !is_shared && (entry.retained == Retained::kAlways ||
+                                       (entry.retained == Retained::kIfNew && !item.before));
+  has_no_local_ |= options.no_local;
+  if (item.before == options) return false;
+  const bool saves = SetFilter(item.key, options);
+  // With QoS the subscription leaves stored messages to the consumer, which has to exist first.
+  if (options.qos == 0 && item.before) ApplyToIndex(item);
+  return saves;
+}
+
+// Returns whether the record has to be saved.
+bool MqttSubscriber::SetFilter(const std::string& key, std::optional<mqtt::FilterOptions> options) {
+  if (options) {
+    record().filters[key] = *options;
+  } else {
+    record().filters.erase(key);
+    retained_.Remove(key);
+    retained_.Continue();
+  }
+  return feeds_.Update(key) || record().expiry_s != 0 || (options && options->qos > 0);
+}
+
+void MqttSubscriber::Listen(const std::string& key, const mqtt::FilterOptions& options,
+                            bool listens) {
+  ClientSession& client = mqtt_.client();
+  const mqtt::FilterParts parts = mqtt::SplitFilter(key);
+  for (const bool is_parent : {false, true}) {
+    if (is_parent && parts.parent.empty()) return;
+    const std::string sid = delivery::MqttSid(
+        options, is_parent ? key.substr(0, key.size() - 2).append(mqtt::kParentSuffix) : key);
+    Subscription* const known = client.subscriptions().Find(sid);
+    if (listens && known == nullptr) {
+      client.subscriptions().Add(client, is_parent ? parts.parent : parts.subject, parts.group, sid,
+                                 0);
+    } else if (!listens && known != nullptr) {
+      client.subscriptions().Remove(*known);
+    }
+  }
+}
+
+// The new subscription comes first, so that other servers see no gap in the interest.
+void MqttSubscriber::ApplyToIndex(const Item& item) {
+  const auto now = record().filters.find(item.key);
+  const bool exists = now != record().filters.end();
+  if (exists) Listen(item.key, now->second, true);
+  if (item.before && (!exists || now->second != *item.before))
+    Listen(item.key, *item.before, false);
+}
+
+void MqttSubscriber::Revert(Item& item, Reason reason) {
+  SetFilter(item.key, item.before);
+  item.reason = reason;
+  mqtt_.session().MarkChanged();
+}
+
+void MqttSubscriber::OnSaved(Reason reason) {
+  const bool waits = request_ != nullptr && request_->step == Request::Step::kSaving;
+  if (waits && IsFailure(reason) && request_->answer == PacketType::kSuback) {
+    // Backwards, because a filter may be named twice.
+    for (auto item = request_->items.rbegin(); item != request_->items.rend(); ++item) {
+      if (!IsFailure(item->reason) &&
+          (!item->before || item->before->qos < static_cast<uint8_t>(item->reason))) {
+        Revert(*item, reason == Reason::kQuotaExceeded ? reason : Reason::kUnspecified);
+      }
+    }
+  }
+  if (waits) request_->step = Request::Step::kCreating;
+  if (!IsFailure(reason)) return feeds_.Start();
+  if (waits) {
+    request_->step = Request::Step::kReading;
+    for (const Item& item : request_->items) ApplyToIndex(item);
+    Finish();
+  }
+}
+
+void MqttSubscriber::OnFeedFailed(const std::string& key, const mqtt::ApiReply& reply) {
+  mqtt_.client().Log(base::LogLevel::kError,
+                     "Unable to add JetStream consumer for subscription on " + base::GoQuote(key) +
+                         ": err=" + reply.description);
+  bool is_reverted = false;
+  if (request_ != nullptr && request_->step == Request::Step::kCreating) {
+    for (auto item = request_->items.rbegin(); item != request_->items.rend(); ++item) {
+      if (IsFailure(item->reason) || feeds_.IsReady(item->key) ||
+          (!key.empty() && item->key != key))
+        continue;
+      const Reason reason = reply.is_temporary ? Reason::kUnspecified : Reason::kQuotaExceeded;
+      // A consumer that the session had before is kept, and tried again.
+      const bool had_consumer = item->before && item->before->qos > 0;
+      had_consumer ? void(item->reason = reason) : Revert(*item, reason);
+      is_reverted |= !had_consumer;
+    }
+  }
+  if (is_reverted) mqtt_.session().Save();
+  Continue();
+  // Or it would stay connected and never get these messages.
+  if (!reply.is_temporary && (key.empty() || !is_reverted))
+    mqtt_.Refuse({Reason::kQuotaExceeded, "a consumer of the session cannot be created"});
+}
+
+void MqttSubscriber::Continue() {
+  constexpr uint64_t kRetainedWaitMs = 250;
+  if (request_ == nullptr || request_->step == Request::Step::kSaving) return;
+  if (request_->answer == PacketType::kUnsuback) return Finish();
+  if (request_->step == Request::Step::kCreating) {
+    for (const Item& item : request_->items) {
+      if (!IsFailure(item.reason) && !feeds_.IsReady(item.key)) return;
+    }
+    request_->step = Request::Step::kReading;
+    sender_.Hold(true);
+    for (const Item& item : request_->items) {
+      ApplyToIndex(item);
+      if (item.wants_retained && !IsFailure(item.reason)) retained_.Add(item.key);
+    }
+    retained_.Continue();
+    mqtt_.client().context().timers.Arm(timer_, kRetainedWaitMs);
+  }
+  if (!retained_.is_reading()) Finish();
+}
+
+void MqttSubscriber::Finish() {
+  timer_.Disarm();
+  const std::unique_ptr<Request> request = std::move(request_);
+  std::vector<Reason> reasons;
+  reasons.reserve(request->items.size());
+  for (const Item& item : request->items) reasons.push_back(item.reason);
+  mqtt_.Send(mqtt::EncodeSuback(mqtt_.version(), request->answer, request->packet_id, reasons));
+  sender_.Hold(false);
+  mqtt_.UpdatePause();
+}
+
+void MqttSubscriber::DropForbidden() {
+  std::vector<Item> forbidden;
+  for (const auto& [key, options] : record().filters) {
+    if (!MaySubscribe(key)) forbidden.push_back({.key = key, .before = options});
+  }
+  bool saves = false;
+  for (const Item& item : forbidden) {
+    mqtt_.client().Log(base::LogLevel::kInfo,
+                       "Removed sub " + base::GoQuote(item.key) + " - not authorized");
+    saves |= SetFilter(item.key, std::nullopt);
+    ApplyToIndex(item);
+    if (request_ == nullptr || request_->answer != PacketType::kSuback) continue;
+    for (Item& asked : request_->items) {
+      if (asked.key == item.key) asked.reason = Reason::kNotAuthorized;
+    }
+  }
+  if (saves) mqtt_.session().Save();
+}
+
+void MqttSubscriber::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  feeds_.Export(out);
+  sender_.Export(out);
+  retained_.Export(out);
+  if (request_ == nullptr) return;
+  out.Enum(request_->answer);
+  out.Number(request_->packet_id);
+  out.Flag(request_->step == Request::Step::kReading);
+  for (const Item& item : request_->items) {
+    const handover::Writer::Group one(out);
+    out.Text(item.key);
+    out.Enum(item.reason);
+    out.Flag(item.wants_retained);
+    if (item.before) ExportOptions(*item.before, out);
+  }
+}
+
+// The subscriptions in the index have come with the client.
+void MqttSubscriber::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  for (const auto& [key, options] : record().filters) {
+    if (!subject::IsValidFilter(mqtt::SplitFilter(key).subject))
+      return fields.Fail("an MQTT filter is invalid");
+    has_no_local_ |= options.no_local;
+  }
+  if (feeds_.Restore()) mqtt_.session().MarkChanged();
+  feeds_.Import(fields);
+  sender_.Import(fields, [this](std::string_view name) { return feeds_.Find(name); });
+  retained_.Import(fields);
+  if (!fields.more()) return;
+  request_ = std::make_unique<Request>(
+      Request{fields.Enum(PacketType::kUnsuback), fields.As<uint16_t>(),
+              fields.Flag() ? Request::Step::kReading : Request::Step::kSaving});
+  while (fields.more()) {
+    handover::Reader one = fields.Group();
+    Item item = {.key = std::string(one.Text()),
+                 .reason = one.Enum(Reason::kMaximumConnectTime),
+                 .wants_retained = one.Flag()};
+    if (one.more()) item.before = ImportOptions(one);
+    request_->items.push_back(std::move(item));
+  }
+}
+
+// The session calls OnSaved() next, which starts the feeds that had not begun.
+void MqttSubscriber::OnTakenOver() {
+  feeds_.OnTakenOver();
+  retained_.Continue();
+  if (request_ != nullptr && request_->step == Request::Step::kReading) Finish();
+  sender_.OnTakenOver();
+}
+
+}  // namespace martlet::session

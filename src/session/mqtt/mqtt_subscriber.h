@@ -1,0 +1,86 @@
+// From an MQTT client's SUBSCRIBE and UNSUBSCRIBE to its filters.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "handover/fields.h"
+#include "mqtt/decode.h"
+#include "session/mqtt/retained_reader.h"
+#include "session/mqtt/session_feeds.h"
+
+namespace martlet::session {
+
+/// Each filter is a subscription of the client, for messages with QoS 0 and those from NATS. With
+/// QoS 1 or 2 it also has a consumer. A request goes through these steps, one request at a time:
+///
+///   save the record ──> create consumers ──> subscribe, and read retained messages ──> SUBACK
+///
+/// The last step has a short deadline, so that a clean session needs no JetStream for QoS 0.
+///
+/// Thread: its shard's.
+class MqttSubscriber final : private SessionFeeds::Host {
+ public:
+  MqttSubscriber(MqttClient& client, MqttSender& sender);
+
+  /// Subscribes to the filters of a resumed session that the user may have.
+  void Restore();
+  /// `type` is kSubscribe or kUnsubscribe. REQUIRES: !is_busy().
+  void OnRequest(mqtt::PacketType type, const mqtt::Subscribe& request);
+  /// The record is stored as it is, or else could not be.
+  void OnSaved(mqtt::Reason reason);
+  /// After the user's permissions have changed.
+  void DropForbidden();
+
+  bool is_busy() const { return request_ != nullptr; }
+  /// Whether it has, or had, a filter with that option.
+  bool has_no_local() const { return has_no_local_; }
+
+  /// With the sender.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+  void OnTakenOver();
+
+ private:
+  struct Item {
+    std::string key;
+    mqtt::Reason reason = mqtt::Reason::kSuccess;  // the granted QoS
+    std::optional<mqtt::FilterOptions> before = {};
+    bool wants_retained = false;
+  };
+  struct Request {
+    enum class Step : uint8_t { kSaving, kCreating, kReading };
+    mqtt::PacketType answer;
+    uint16_t packet_id;
+    Step step = Step::kSaving;
+    std::vector<Item> items = {};
+  };
+
+  mqtt::SessionRecord& record() const;
+  bool MaySubscribe(std::string_view key) const;
+  mqtt::Reason Admit(const std::string& key, uint8_t qos, size_t& record_bytes) const;
+  bool Subscribe(const mqtt::Subscribe::Entry& entry, Item& item, size_t& record_bytes);
+  bool SetFilter(const std::string& key, std::optional<mqtt::FilterOptions> options);
+  void Listen(const std::string& key, const mqtt::FilterOptions& options, bool listens);
+  void ApplyToIndex(const Item& item);
+  void Revert(Item& item, mqtt::Reason reason);
+  void Continue();
+  void Finish();
+
+  void OnFeedsProgress() override { Continue(); }
+  void OnFeedFailed(const std::string& key, const mqtt::ApiReply& reply) override;
+
+  MqttClient& mqtt_;
+  MqttSender& sender_;
+  SessionFeeds feeds_;
+  RetainedReader retained_;
+  std::unique_ptr<Request> request_;
+  bool has_no_local_ = false;
+  base::Timer timer_ = base::Timer::Bind<&MqttSubscriber::Finish>(this);
+};
+
+}  // namespace martlet::session

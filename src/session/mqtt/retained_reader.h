@@ -1,0 +1,60 @@
+// Finds the retained messages for the new filters of an MQTT client.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "handover/fields.h"
+#include "mqtt/packet.h"
+#include "session/mqtt/api_client.h"
+
+namespace martlet::session {
+
+class MqttClient;
+class MqttSender;
+
+/// Asks the stream, one batch after the other, as fast as the sender has room. So no server keeps
+/// an index of retained topics, and a message that was acknowledged is found on all of them.
+///
+/// Thread: its shard's.
+/// Bound:  one query for each of the client's subscriptions.
+class RetainedReader {
+ public:
+  /// `on_pause` is called when it has finished, or waits for the sender.
+  RetainedReader(MqttClient& client, MqttSender& sender, std::function<void()> on_pause)
+      : mqtt_(client), sender_(sender), on_pause_(std::move(on_pause)) {}
+
+  void Add(const std::string& key);
+  void Remove(std::string_view key);
+  /// Reads on, if there is something to read and room for it.
+  void Continue(uint64_t delay_ms = 0);
+  bool is_reading() const { return call_ != nullptr; }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
+ private:
+  struct Query {
+    std::string key;
+    bool is_for_parent = false;
+    uint64_t next_sequence = 1;
+    /// Of those that were there at first; later ones reach the subscription anyway.
+    std::optional<uint64_t> left = {};
+  };
+
+  void OnReply(const mqtt::ApiReply& reply);
+  void Offer(const Query& query, std::string_view subject, const mqtt::ApiReply& reply);
+  bool MayStillPublish(std::string_view headers, std::string_view subject) const;
+
+  MqttClient& mqtt_;
+  MqttSender& sender_;
+  const std::function<void()> on_pause_;
+  std::list<Query> queries_;
+  ApiClient::Pending call_;
+};
+
+}  // namespace martlet::session

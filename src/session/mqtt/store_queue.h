@@ -1,0 +1,107 @@
+// The writes to streams that a client's publishes cause, and the acks that wait for them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "handover/fields.h"
+#include "mqtt/decode.h"
+#include "session/mqtt/mqtt_bus.h"
+
+namespace martlet::session {
+
+class MqttAccount;
+
+/// Writes are under way together. An ack leaves when all writes before it are stored, so acks keep
+/// their order. What a stream has not confirmed is sent again, until a deadline.
+///
+/// Thread: its shard's.
+/// Bound:  see is_full(); the owner stops adding then.
+class StoreQueue {
+ public:
+  enum class Kind : uint8_t {
+    kNothing,   // only an ack
+    kRequired,  // its failure fails the next ack
+    kOptional,  // its failure is only counted
+    kHold,      // a message with QoS 2 until its PUBREL; it may be there already
+    kDelete,    // of such a message, once all earlier writes are stored
+  };
+  struct Write {
+    Kind kind = Kind::kNothing;
+    AccountId account = subject::kGlobalAccount;
+    std::string subject = {};
+    std::string headers = {};
+    std::string body = {};
+    mqtt::Ack ack = {};  // packet id 0: none
+    bool is_sent = false;
+    bool is_done = false;
+    mqtt::Reason failure = mqtt::Reason::kSuccess;
+    uint64_t sequence = 0;  // in its stream; 0: not known
+  };
+
+  class Host {
+   public:
+    /// The ack of this write is due. Its reason tells whether all was stored.
+    virtual void OnAckDue(Write& write) = 0;
+    /// Writes have left the queue.
+    virtual void OnStoreProgress() = 0;
+    /// Whom streams and routes may slow down. Null: nobody.
+    virtual Recipient* publisher() = 0;
+
+   protected:
+    ~Host() = default;
+  };
+
+  /// `host` is null for the server's own writes.
+  StoreQueue(MqttAccount& account, Host* host) : account_(account), host_(host) {}
+  ~StoreQueue();
+  StoreQueue(const StoreQueue&) = delete;
+  StoreQueue& operator=(const StoreQueue&) = delete;
+
+  void Add(Write write);
+  void AckAfterWrites(const mqtt::Ack& ack);
+  void OnReply(uint64_t number, MqttAccount& from, const BusMessage& message);
+  /// Sends all that is not stored yet.
+  void Retry();
+
+  MqttAccount& account() const { return account_; }
+  bool empty() const { return writes_.empty(); }
+  bool is_full() const { return writes_.size() >= kWritesMax || bytes_ >= kBytesMax; }
+  /// For writers that can only be slowed down.
+  bool is_overfull() const { return writes_.size() >= 64 * kWritesMax || bytes_ >= 8 * kBytesMax; }
+  /// Whether nothing has been stored for a while.
+  bool is_stalled() const;
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
+ private:
+  static constexpr size_t kWritesMax = 1024;
+  static constexpr size_t kBytesMax = size_t{8} << 20;
+
+  void Transmit(size_t index);
+  void Block();
+  void Fail(Write& write, mqtt::Reason reason, std::string_view why);
+  void Advance();
+  void OnTimer();
+
+  MqttAccount& account_;
+  Host* const host_;
+  uint64_t number_ = 0;  // in the service; 0: it has never written
+  std::deque<Write> writes_;
+  uint64_t first_ = 0;  // the number of the first of them
+  size_t settled_ = 0;  // so many of the first are done, or are deletions that may be sent
+  size_t bytes_ = 0;
+  mqtt::Reason failure_ = mqtt::Reason::kSuccess;  // of a settled write whose ack is not settled
+  bool is_blocked_ = false;  // one was refused, and later ones must not overtake it
+  unsigned refusals_ = 0;
+  uint64_t progress_ms_ = 0;
+  uint64_t retried_ms_ = 0;
+  base::Timer timer_ = base::Timer::Bind<&StoreQueue::OnTimer>(this);
+};
+
+}  // namespace martlet::session

@@ -1,0 +1,55 @@
+// Makes sure that an account has the five streams of MQTT.
+#pragma once
+
+#include <array>
+#include <cstdint>
+
+#include "handover/fields.h"
+#include "mqtt/stream_api.h"
+#include "session/mqtt/api_client.h"
+
+namespace martlet::session {
+
+/// Each shard checks for itself, when it first needs them. Creating a stream twice does no harm.
+///
+/// Thread: its shard's.
+class StreamSetup {
+ public:
+  enum class State : uint8_t { kUnknown, kReady, kFailed };
+
+  explicit StreamSetup(MqttAccount& account) : account_(account) {}
+
+  /// Begins a check unless they are ready, or one has just failed.
+  State Require();
+  /// A request has found no stream. Others go on meanwhile: it may only be changing its leader.
+  void Recheck();
+
+  State state() const { return state_; }
+  /// REQUIRES: the state is kFailed.
+  const mqtt::ApiReply& failure() const { return failure_; }
+  /// Whether stored messages may have a `Nats-TTL`.
+  bool allows_ttl() const { return allows_ttl_; }
+
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+
+ private:
+  static constexpr uint64_t kCheckIntervalMs = 1000;
+
+  void Begin();
+  void LookUp(size_t stream);
+  void OnFound(size_t stream, const mqtt::ApiReply& reply);
+  void Create(size_t stream, int replicas);
+  void Finish(size_t stream, const mqtt::ApiReply& reply);
+
+  MqttAccount& account_;
+  State state_ = State::kUnknown;
+  bool allows_ttl_ = false;
+  bool lacks_ttl_ = false;  // in the present check
+  size_t unfinished_ = 0;
+  uint64_t next_check_ms_ = 0;
+  mqtt::ApiReply failure_;
+  std::array<ApiClient::Pending, mqtt::kStreams.size()> calls_;
+};
+
+}  // namespace martlet::session

@@ -1,0 +1,313 @@
+#include "session/mqtt/sweeper.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "mqtt/topic.h"
+#include "session/mqtt/mqtt_account.h"
+#include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/mqtt_service.h"
+#include "session/mqtt/publication.h"
+#include "session/mqtt/session_feeds.h"
+#include "session/mqtt/session_store.h"
+
+namespace martlet::session {
+namespace {
+
+constexpr uint64_t kSweepTickMs = 1000;
+constexpr size_t kSweepJobsMax = 64;
+// A server that restarts, or whose route is made anew, is back sooner.
+constexpr unsigned kMissesUntilGone = 8;
+
+}  // namespace
+
+/// Carries out the plan for one record.
+class Sweeper::Job {
+ public:
+  Job(Sweeper& sweeper, std::string hash)
+      : sweeper_(sweeper), account_(sweeper.account_), hash_(std::move(hash)) {
+    Send(LoadRequest(account_, hash_), &Job::OnLoaded);
+  }
+
+ private:
+  void Send(ApiRequest request, void (Job::*then)(const mqtt::ApiReply&)) {
+    request.repairs = false;
+    account_.api().Send(call_, std::move(request),
+                        [this, then](const mqtt::ApiReply& reply) { (this->*then)(reply); });
+  }
+
+  void OnLoaded(const mqtt::ApiReply& reply) {
+    if (!reply.ok() && reply.error != mqtt::ApiError::kNoMessageFound) return Fail();
+    const std::optional<mqtt::StoredMessage> stored = mqtt::ReadStoredMessage(reply.body);
+    if (stored) record_ = mqtt::DecodeSessionRecord(stored->body);
+    if (!record_) return Finish();
+    sequence_ = stored->sequence;
+    const bool had_ended = record_->has_ended;
+    plan_ = Sweep(*record_, mqtt_limits::UnixMs(), sweeper_.IsGone(record_->origin),
+                  mqtt_limits::SessionExpiryMax(*account_.context().options));
+    has_expired_ = record_->has_ended && !had_ended && record_->expiry_s != 0;
+    if (plan_.cleans) consumers_ = record_->ConsumerNames();
+    if (!plan_.saves) return Purge();
+    ApiRequest save = SaveRequest(account_, hash_, *record_, sequence_);
+    // A nats-server keeps sessions in memory until it hears of another save.
+    if (record_->connection.empty()) save.announces = hash_;
+    Send(std::move(save), &Job::OnSaved);
+  }
+
+  void OnSaved(const mqtt::ApiReply& reply) {
+    if (!reply.ok()) return Fail();
+    sequence_ = reply.sequence;
+    account_.WakeSweepers();
+    if (has_expired_) account_.context().stats.mqtt_sessions_expired.Add();
+    if (plan_.will) PublishWill(*plan_.will, nullptr, account_.own_writes());
+    Purge();
+  }
+
+  void Purge() {
+    if (!plan_.cleans || !record_->may_hold_messages) return DeleteNext({});
+    Send(PurgeHeldRequest(account_, record_->client_id, hash_), &Job::DeleteNext);
+  }
+
+  void DeleteNext(const mqtt::ApiReply& reply) {
+    if (!reply.ok() && reply.error != mqtt::ApiError::kConsumerNotFound) return Fail();
+    if (!consumers_.empty()) {
+      Send(DeleteConsumerRequest(account_, consumers_.back()), &Job::DeleteNext);
+      return consumers_.pop_back();
+    }
+    if (!plan_.removes) return Finish();
+    // By its sequence, so a newer record stays.
+    Send({.subject = account_.ApiSubject("STREAM.MSG.DELETE", mqtt::kSessionStream),
+          .body = mqtt::DeleteMessageBody(sequence_)},
+         &Job::OnRemoved);
+  }
+
+  void OnRemoved(const mqtt::ApiReply& reply) {
+    if (!reply.ok()) return Fail();
+    record_.reset();
+    Finish();
+  }
+
+  void Fail() {
+    const auto entry = sweeper_.entries_.find(hash_);
+    if (entry != sweeper_.entries_.end()) {
+      sweeper_.Schedule(hash_, entry->second,
+                        mqtt_limits::UnixMs() + static_cast<int64_t>(mqtt_limits::kRetryMs));
+    }
+    End();
+  }
+
+  void Finish() {
+    const auto entry = sweeper_.entries_.find(hash_);
+    // A record that was read meanwhile is newer than what this job has seen.
+    if (entry == sweeper_.entries_.end() ||
+        entry->second.sequence <= std::max(sequence_, began_with_))
+      sweeper_.Index(hash_, sequence_, record_ ? &*record_ : nullptr);
+    End();
+  }
+
+  void End() {
+    Sweeper& sweeper = sweeper_;
+    sweeper.jobs_.erase(std::string(hash_));
+    sweeper.ArmTimer();
+  }
+
+  Sweeper& sweeper_;
+  MqttAccount& account_;
+  const std::string hash_;
+  const uint64_t began_with_ = sweeper_.entries_[hash_].sequence;
+  uint64_t sequence_ = 0;
+  std::optional<mqtt::SessionRecord> record_;
+  mqtt::SweepPlan plan_;
+  bool has_expired_ = false;
+  std::vector<std::string> consumers_;
+  ApiClient::Pending call_;
+};
+
+Sweeper::Sweeper(MqttAccount& account) : account_(account) { Read(); }
+Sweeper::~Sweeper() = default;
+
+void Sweeper::Read() {
+  reads_again_ = read_ != nullptr;
+  if (reads_again_) return;
+  read_began_ms_ = mqtt_limits::UnixMs();
+  account_.api().Send(read_,
+                      {.subject = account_.ApiSubject("DIRECT.GET", mqtt::kSessionStream),
+                       .body = mqtt::NextMessagesBody(account_.SessionSubject("*"), next_sequence_),
+                       .kind = ApiRequest::Kind::kBatch,
+                       .repairs = false},
+                      [this](const mqtt::ApiReply& reply) { OnRead(reply); });
+}
+
+void Sweeper::OnRead(const mqtt::ApiReply& reply) {
+  const mqtt::DirectReply found = mqtt::ReadDirectReply(reply.headers);
+  const bool is_message = reply.ok() && !found.subject.empty();
+  if (is_message && found.sequence >= next_sequence_) {
+    next_sequence_ = found.sequence + 1;
+    const std::optional<mqtt::SessionRecord> record = mqtt::DecodeSessionRecord(reply.body);
+    Index(std::string(found.subject.substr(found.subject.rfind('.') + 1)), found.sequence,
+          record ? &*record : nullptr);
+  }
+  if (read_ != nullptr) return;
+  read_ms_ = account_.context().timers.now();
+  const bool has_more = is_message || (reply.ok() && found.pending.value_or(0) > 0);
+  if (reply.ok() && !has_more) OnReadAll();
+  if (!reply.ok()) {
+    for (auto& [name, origin] : origins_) origin.missed = 0;
+  }
+  if (has_more || (reads_again_ && reply.ok())) Read();
+  ArmTimer();
+}
+
+// An origin counts as absent only while the stream answers: else it may be this server that is cut
+// off.
+void Sweeper::OnReadAll() {
+  DeleteUnusedShared(read_began_ms_);
+  if (read_ms_ < counted_ms_ + kSweepTickMs / 2) return;
+  counted_ms_ = read_ms_;
+  bool has_died = false;
+  for (auto& [name, origin] : origins_) {
+    origin.missed = IsAbsent(name) ? origin.missed + 1 : 0;
+    has_died |= origin.missed == kMissesUntilGone;
+  }
+  if (!has_died) return;
+  for (auto& [hash, entry] : entries_) {
+    if (entry.origin != nullptr && entry.origin->second.missed == kMissesUntilGone)
+      Schedule(hash, entry, mqtt_limits::UnixMs());
+  }
+}
+
+// A leaf node may not be told of the interest of others. It knows its own earlier processes,
+// though.
+bool Sweeper::MayJudge(std::string_view origin) const {
+  const Options& options = *account_.context().options;
+  return account_.has_local_streams() || origin.starts_with(account_.service().server_hash()) ||
+         (options.leafnodes.remotes.empty() && options.cluster.port != 0);
+}
+
+bool Sweeper::IsAbsent(std::string_view origin) const {
+  if (account_.service().IsOwn(origin) || !MayJudge(origin)) return false;
+  const std::string prefix = std::string(mqtt::kReplyPrefix).append(origin).append(".");
+  return !account_.bus().HasInterest(account_.id(), prefix + "R", prefix);
+}
+
+bool Sweeper::IsGone(std::string_view origin) const {
+  const auto found = origins_.find(origin);
+  return found != origins_.end() && found->second.missed >= kMissesUntilGone && IsAbsent(origin);
+}
+
+void Sweeper::Index(const std::string& hash, uint64_t sequence, const mqtt::SessionRecord* record) {
+  const MqttService& service = account_.service();
+  if (const auto known = entries_.find(hash); known != entries_.end() && record != nullptr) {
+    const Entry& before = known->second;
+    if (before.sequence > sequence) return;
+    if (!before.connection.empty() && before.connection != record->connection)
+      account_.TellLost(before.origin->first, hash, before.connection);
+  }
+  Forget(hash);
+  if (record == nullptr) return;
+  const bool is_own = service.IsOwn(record->origin);
+  if (is_own && record->is_swept) account_.TellLost(record->origin, hash, record->connection);
+  const uint32_t expiry_max = mqtt_limits::SessionExpiryMax(*account_.context().options);
+  // nats-server looks after its own, except that they never expire.
+  if (record->connection.empty() && record->disconnected_ms == 0 && expiry_max == mqtt::kNever)
+    return;
+
+  Entry entry = {.sequence = sequence};
+  int64_t due_ms = NextSweep(*record, expiry_max);
+  if (record->disconnected_ms == 0) {
+    entry.origin = &*origins_.try_emplace(record->origin).first;
+    ++entry.origin->second.clients;
+    if (is_own) entry.connection = record->connection;
+    if (IsGone(record->origin)) due_ms = mqtt_limits::UnixMs();
+  } else if (!is_own && due_ms != mqtt::Deadlines::kNone) {
+    due_ms += 1000 + static_cast<int64_t>(base::HashBytes(service.origin(), 0) % 1000);
+  }
+  for (const auto& [key, options] : record->filters) {
+    if (options.qos == 0 || mqtt::SplitFilter(key).group.empty()) continue;
+    std::string name = SharedConsumerName(key);
+    Shared& shared = shared_[name];
+    if (!record->has_ended) {
+      ++shared.members;
+      shared.deletion.reset();
+      unused_shared_.erase(name);
+      entry.shared.push_back(std::move(name));
+    } else if (shared.members == 0 && unused_shared_.insert(name).second) {
+      shared.unused_since_ms = mqtt_limits::UnixMs();
+    }
+  }
+  if (entry.origin == nullptr && entry.shared.empty() && due_ms == mqtt::Deadlines::kNone) return;
+  Schedule(hash, entries_[hash] = std::move(entry), due_ms);
+}
+
+void Sweeper::Forget(const std::string& hash) {
+  const auto found = entries_.find(hash);
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  Schedule(hash, entry, mqtt::Deadlines::kNone);
+  if (entry.origin != nullptr && --entry.origin->second.clients == 0)
+    origins_.erase(origins_.find(entry.origin->first));
+  for (const std::string& name : entry.shared) {
+    Shared& shared = shared_[name];
+    if (--shared.members > 0) continue;
+    shared.unused_since_ms = mqtt_limits::UnixMs();
+    unused_shared_.insert(name);
+  }
+  entries_.erase(found);
+}
+
+void Sweeper::Schedule(const std::string& hash, Entry& entry, int64_t due_ms) {
+  if (entry.due_ms != mqtt::Deadlines::kNone) due_.erase({entry.due_ms, hash});
+  entry.due_ms = due_ms;
+  if (due_ms != mqtt::Deadlines::kNone) due_.emplace(due_ms, hash);
+}
+
+// A member saves its record before it looks for the consumer, and makes that again if it is gone.
+void Sweeper::DeleteUnusedShared(int64_t read_from_ms) {
+  constexpr int64_t kUnusedMs = 2000;
+  for (const std::string& name : unused_shared_) {
+    Shared& shared = shared_[name];
+    if (shared.deletion != nullptr || read_from_ms < shared.unused_since_ms + kUnusedMs) continue;
+    ApiRequest request = DeleteConsumerRequest(account_, name);
+    request.repairs = false;
+    account_.api().Send(shared.deletion, std::move(request),
+                        [this, name](const mqtt::ApiReply& reply) {
+                          if (reply.is_temporary) return;
+                          unused_shared_.erase(name);
+                          shared_.erase(name);
+                        });
+  }
+}
+
+void Sweeper::OnTimer() {
+  // In case a wake-up was lost, or this server was cut off.
+  constexpr uint64_t kReadIntervalMs = 15'000;
+  const int64_t now_ms = mqtt_limits::UnixMs();
+  while (!due_.empty() && due_.begin()->first <= now_ms && jobs_.size() < kSweepJobsMax) {
+    const std::string hash = due_.begin()->second;
+    const bool is_running = jobs_.contains(hash);
+    Schedule(hash, entries_[hash], is_running ? now_ms + 100 : mqtt::Deadlines::kNone);
+    if (!is_running) jobs_.emplace(hash, std::make_unique<Job>(*this, hash));
+  }
+  const uint64_t since_read_ms = account_.context().timers.now() - read_ms_;
+  const auto is_in_doubt = [this](const Origins::value_type& origin) {
+    return origin.second.missed > 0 || IsAbsent(origin.first);
+  };
+  if (read_ == nullptr && since_read_ms >= kSweepTickMs / 2 &&
+      (since_read_ms >= kReadIntervalMs || !unused_shared_.empty() ||
+       std::ranges::any_of(origins_, is_in_doubt))) {
+    Read();
+  }
+  ArmTimer();
+}
+
+void Sweeper::ArmTimer() {
+  base::TimerWheel& timers = account_.context().timers;
+  uint64_t delay_ms = kSweepTickMs;
+  if (!due_.empty() && jobs_.size() < kSweepJobsMax) {
+    delay_ms = static_cast<uint64_t>(
+        std::clamp<int64_t>(due_.begin()->first - mqtt_limits::UnixMs(), 1, kSweepTickMs));
+  }
+  if (!timer_.armed() || timers.Left(timer_) > delay_ms) timers.Arm(timer_, delay_ms);
+}
+
+}  // namespace martlet::session
