@@ -363,7 +363,8 @@ CLIENTS = {
     "c": CClient,
 }
 BUILT_ONLY = {"reference": Reference, "reference-2.10.27": Reference, "histories": Histories,
-              "exporters": Exporters, "prometheus": Prometheus, "nsc": Nsc, "callout": Callout}
+              "exporters": Exporters, "prometheus": Prometheus, "nsc": Nsc, "callout": Callout,
+              "paho": PythonClient, "mqtt-js": JsClient}
 
 
 @contextlib.contextmanager

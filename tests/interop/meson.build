@@ -9,6 +9,7 @@ foreach name : [
   'browser',
   'cluster_guides',
   'history_checker',
+  'mqtt_clients',
   'old_leaf_peers',
   'real_credentials',
   'same_access',
