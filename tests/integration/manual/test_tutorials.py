@@ -34,7 +34,7 @@ def with_reference(programs):
             "nats-server": [required(server_process.reference_server(), "nats-server (tools/install-interop)")]}
 
 
-@pytest.mark.parametrize("name", sorted(TUTORIALS.keys() - {"migrate", "replace-nats-server", "upgrade"}))
+@pytest.mark.parametrize("name", sorted(TUTORIALS.keys() - {"migrate", "mqtt", "replace-nats-server", "upgrade"}))
 def test_tutorial(name, programs, tmp_path):
     follow(TUTORIALS[name], tmp_path, programs)
 
@@ -43,6 +43,11 @@ def test_upgrading(programs, tmp_path):
     follow(TUTORIALS["upgrade"] if HAS_REPLICATION else IN_PLACE + ROLLING_RESTART, tmp_path, programs)
     if not HAS_REPLICATION:
         pytest.skip("the parts with streams need a server that is built with replication")
+
+
+def test_from_an_mqtt_sensor_to_a_stream(programs, nats_cli, tmp_path):
+    publisher = required("mosquitto_pub", "mosquitto_pub (tools/install-interop)")
+    follow(TUTORIALS["mqtt"], tmp_path, {**programs, "nats": nats_cli, "mosquitto_pub": [publisher]})
 
 
 @needs_replication

@@ -16,7 +16,7 @@ import server_process
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
-PORT = re.compile(r"\b(?:[468]22|742)\d\b")
+PORT = re.compile(r"\b(?:(?:[468]22|742)\d|1883)\b")
 END_OF_STEP = "--- end of step ---"
 
 
