@@ -19,6 +19,7 @@ endforeach
 
 floor_relay = executable('floor-relay', 'floor_relay.cpp')
 stream_floor = executable('stream-floor', 'stream_floor.cpp', dependencies: threads_dep)
+executable('mqtt-load', 'mqtt/mqtt_load.cpp', build_by_default: false)
 if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
     args: pytest + [files('../tests/integration/test_floor_relay.py')],
