@@ -32,6 +32,11 @@ if has_replication
   endforeach
 endif
 
+if get_option('companion')
+  test('mqtt_migration', python3, args: pytest + ['--martlet', martlet_cli, files('test_mqtt_migration.py')],
+    suite: 'interop')
+endif
+
 # Its members take turns with the backends.
 if get_option('companion') and has_replication
   maintenance = pytest + ['--backends', ','.join(cluster_backends), '--martlet', martlet_cli, files('test_maintenance.py')]
