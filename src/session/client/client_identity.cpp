@@ -163,9 +163,9 @@ std::string ClientIdentity::LogLine(std::string_view text) const {
   if (is_mqtt()) {
     line += (websocket_ == nullptr ? " - mid:" : " - mid_ws:") + std::to_string(id_) + " - ";
     if (mqtt_version_ != 0) line += base::GoQuote(mqtt_client()) + " - ";
-  } else {
-    line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
+    return line.append(text);
   }
+  line += (websocket_ == nullptr ? " - cid:" : " - wid:") + std::to_string(id_) + " - ";
   const Words said = words();
   std::string client = said.version.empty() ? "" : "v" + std::string(said.version);
   for (const std::string_view part : {said.lang, said.name}) {

@@ -220,6 +220,9 @@ JwtLogin::Answer JwtLogin::AskService() {
   asked_key_ = auth::EncodePublicKey(auth::NewSeed(auth::NkeyKind::kUser));
   proto::ConnectInfo connect = *login_.connect_;
   connect.jwt = token_;
+  // MQTT has no other field for a JWT. Outside of operator mode only the service judges it.
+  if (token_.empty() && client_.identity().is_mqtt() && auth::LooksLikeUserJwt(connect.pass))
+    connect.jwt = connect.pass;
   const uint64_t timeout_ms = client_.auth_timeout_ms();
   const int64_t now_ms = base::UnixNanoseconds() / 1'000'000;
   context.operation_steps += kSignatureSteps;
