@@ -2,11 +2,12 @@
 import importlib.util
 import json
 import os
+import re
 import shutil
 
 import pytest
 
-from harness import free_port, wait_for
+from harness import Client, free_port, wait_for
 from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
@@ -133,3 +134,24 @@ def test_the_topology_has_hubs_above_and_leaf_nodes_below(browser, server_comman
         assert browser.driver.get_log("browser") == []
     finally:
         nodes.stop()
+
+
+def test_mqtt_has_a_panel_only_with_its_port(browser, server):
+    browser.look(375, "light")
+    browser.driver.get(f"http://127.0.0.1:{server('-m', '-1').monitor_port}/console")
+    browser.wait_for("Dropped messages")
+    assert "MQTT" not in browser.text()
+    port = free_port()
+    one = server("-m", "-1", config=f'jetstream {{store_dir: "{{dir}}"}}\nmqtt {{listen: "127.0.0.1:{port}"}}')
+    with Client(port, greet=False) as device:
+        device.send(b"\x10\x15\0\4MQTT\4\2\0\0\0\x09<i>sensor")
+        assert device.take(4) == b"\x20\2\0\0"
+        device.send(b"\x30\3\0\1t" * 7)
+        browser.driver.get(f"http://127.0.0.1:{one.monitor_port}/console")
+        browser.wait_for("MQTT clients: 1")
+        wait_for(lambda: re.search(r"Published, QoS 0\|[^|]*\|7\|", browser.text("td")), lambda: browser.text("td"))
+        assert browser.run("document.documentElement.scrollWidth") <= 375
+        browser.save("mqtt")
+        browser.open("connections")
+        browser.wait_for("|<i>sensor|mqtt 3.1.1|", selector="td")
+    assert not browser.run("document.querySelector('i')") and browser.driver.get_log("browser") == []

@@ -83,7 +83,7 @@ class Player:
         self.transcript, self.command, self.patience = transcript, command, patience
         self.made = certificates["pki"]
         self.env = {**certificates, "noise": NOISE, "host": "127.0.0.1"}
-        for name in ("port", "ws_port", "http_port", "cluster_port", "hub2_port"):
+        for name in ("port", "ws_port", "http_port", "cluster_port", "hub2_port", "mqtt_port"):
             self.env[name] = free_port()
         self.folder = self.made
         if any(kind == "PKI" for _, kind, *_ in transcript.items):  # it exchanges certificates

@@ -7,7 +7,7 @@ upgrade_files = {'process': 'test_upgrade_process.py', 'mesh': 'test_upgraded_me
 if has_replication
   upgrade_files += {'replicas': 'test_upgraded_replicas.py', 'raft-connections': 'test_kept_raft_connections.py'}
 endif
-upgrade_files += {'tls': 'test_kept_tls.py'}
+upgrade_files += {'tls': 'test_kept_tls.py', 'mqtt-ports': 'test_kept_mqtt_ports.py'}
 foreach name, file : upgrade_files
   test('upgrade-' + name, python3, args: pytest + upgrade_backends + files(file),
     env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
