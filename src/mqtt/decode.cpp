@@ -120,16 +120,20 @@ Fault CheckFixedHeader(const Packet& packet, Version version) {
 
 Fault Decode(const Packet& packet, Connect& out) {
   FieldReader fields(packet.body);
-  if (packet.flags() != 0) return Malformed("invalid flags");
   if (const Fault fault = DecodeProtocol(fields, out)) return fault;
+  const bool has_unused_bits = out.version == Version::k31;  // later versions reserve them
+  if (packet.flags() != 0 && !has_unused_bits) {
+    out.version.reset();
+    return Malformed("invalid flags");
+  }
   const bool is_v5 = out.version == Version::k5;
   const unsigned flags = fields.Byte();
   const bool has_user = (flags & 0x80U) != 0;
   const bool has_password = (flags & 0x40U) != 0;
   const bool has_will = (flags & 0x04U) != 0;
   const auto will_qos = static_cast<uint8_t>(flags >> 3U & 3U);
-  if ((flags & 1U) != 0 || will_qos == 3 || (!has_will && (flags & 0x38U) != 0) ||
-      (has_password && !has_user && !is_v5)) {
+  if (((flags & 1U) != 0 && !has_unused_bits) || will_qos == 3 ||
+      (!has_will && (flags & 0x38U) != 0) || (has_password && !has_user && !is_v5)) {
     return Malformed("invalid connect flags");
   }
   out.clean_start = (flags & 2U) != 0;

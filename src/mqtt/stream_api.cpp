@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include <absl/strings/escaping.h>
 
@@ -235,6 +236,10 @@ StreamInfo ReadStreamInfo(std::string_view body) {
   VisitMembers(info.config, [&](std::string_view name, const json::Value& value) {
     if (name == "num_replicas") info.replicas = value.AsInt().value_or(1);
     if (name == "allow_msg_ttl") info.allows_ttl = value.boolean;
+    if (name != "subjects") return;
+    json::ReadArray(value.text, [&](const json::Value& one) {
+      if (info.subject.empty()) info.subject = one.text;
+    }).IgnoreError();
   });
   return info;
 }

@@ -117,7 +117,8 @@ struct StoredMessage {
 std::optional<StoredMessage> ReadStoredMessage(std::string_view body);
 
 struct StreamInfo {
-  std::string config;  // JSON
+  std::string config;   // JSON
+  std::string subject;  // the first
   int64_t replicas = 1;
   bool allows_ttl = false;
 };

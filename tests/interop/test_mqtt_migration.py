@@ -140,7 +140,6 @@ def test_a_session_goes_on_after_an_import(nodes, reference_command, martlet, tm
     resume_session(new, new, open_id)
 
 
-@pytest.mark.known_failure("sessions are looked up under the target's domain", match="session_present|3 == 0")
 @pytest.mark.parametrize("domain", ["old", ""], ids=["domain", "mapping"])
 def test_a_session_goes_on_after_a_migration(nodes, reference_command, martlet, domain):
     mapping = "" if domain else 'mappings: {"$JS.old.API.CONSUMER.>": "$JS.API.CONSUMER.>"}'

@@ -41,7 +41,8 @@ void ApiClient::SendWaiting() {
   while (waiting_.First() != nullptr) {
     auto& call = static_cast<Call&>(*waiting_.First());
     const StreamSetup::State state = account_.streams().state();
-    if (state == StreamSetup::State::kFailed) {
+    if (state == StreamSetup::State::kFailed ||
+        (state == StreamSetup::State::kReady && call.request_.kind == ApiRequest::Kind::kWait)) {
       Arm(call, 1);
     } else if (state == StreamSetup::State::kReady && in_flight_.size() < kInFlightMax) {
       Transmit(call);
@@ -90,6 +91,9 @@ void ApiClient::OnTimer(Call& call) {
       streams.state() == StreamSetup::State::kFailed) {
     return Finish(call, streams.failure());
   }
+  if (call.request_.kind == ApiRequest::Kind::kWait &&
+      streams.state() == StreamSetup::State::kReady)
+    return Finish(call, {});
   if (account_.context().timers.now() >= call.deadline_ms_) {
     return Finish(call, {.error = mqtt::ApiError::kNoAnswer,
                          .description = "JetStream has not answered in time",

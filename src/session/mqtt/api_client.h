@@ -21,10 +21,11 @@ struct ApiRequest {
   enum class Kind : uint8_t {
     kPlain,
     kBatch,  // a direct get: each message is an answer, and so is the end
+    kWait,   // nothing is sent: it succeeds when the streams are ready
     kSetup,  // does not wait for the streams
   };
 
-  std::string subject;
+  std::string subject = {};
   std::string body = {};
   std::string headers = {};
   Kind kind = Kind::kPlain;

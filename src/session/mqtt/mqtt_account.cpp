@@ -64,7 +64,7 @@ std::string MqttAccount::ApiSubject(std::string_view operation, std::string_view
 }
 
 std::string MqttAccount::SessionSubject(std::string_view hash) const {
-  return std::string(mqtt::kSessionPrefix).append(domain_token_).append(hash);
+  return streams_.session_prefix() + std::string(hash);
 }
 
 bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {

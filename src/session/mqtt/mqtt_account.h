@@ -52,6 +52,7 @@ class MqttAccount {
   bool has_local_streams() const { return has_local_streams_; }
   std::string ApiSubject(std::string_view operation, std::string_view stream,
                          std::string_view consumer = {}) const;
+  /// REQUIRES: the streams have been ready.
   std::string SessionSubject(std::string_view hash) const;
   /// The streams on both sides of a leaf link store a message, and both answer.
   bool IsOfOtherDomain(const mqtt::ApiReply& reply) const;

@@ -1,6 +1,7 @@
 #include "session/mqtt/mqtt_subscriber.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/go_text.h"
@@ -199,22 +200,21 @@ void MqttSubscriber::Revert(Item& item, Reason reason) {
 
 void MqttSubscriber::OnSaved(Reason reason) {
   const bool waits = request_ != nullptr && request_->step == Request::Step::kSaving;
-  if (waits && IsFailure(reason) && request_->answer == PacketType::kSuback) {
-    // Backwards, because a filter may be named twice.
-    for (auto item = request_->items.rbegin(); item != request_->items.rend(); ++item) {
-      if (!IsFailure(item->reason) &&
-          (!item->before || item->before->qos < static_cast<uint8_t>(item->reason))) {
-        Revert(*item, reason == Reason::kQuotaExceeded ? reason : Reason::kUnspecified);
-      }
-    }
-  }
   if (waits) request_->step = Request::Step::kCreating;
   if (!IsFailure(reason)) return feeds_.Start();
-  if (waits) {
-    request_->step = Request::Step::kReading;
-    for (const Item& item : request_->items) ApplyToIndex(item);
-    Finish();
+  if (!waits) return;
+  if (reason != Reason::kQuotaExceeded) reason = Reason::kUnspecified;
+  // Backwards, because a filter may be named twice.
+  for (Item& item : std::views::reverse(request_->items)) {
+    if (IsFailure(item.reason) || request_->answer != PacketType::kSuback) continue;
+    const auto qos = static_cast<uint8_t>(item.reason);
+    if (item.before ? item.before->qos < qos : qos > 0 || record().expiry_s != 0) {
+      Revert(item, reason);
+    } else if (!feeds_.IsReady(item.key)) {
+      item.reason = reason;
+    }
   }
+  Continue();
 }
 
 void MqttSubscriber::OnFeedFailed(const std::string& key, const mqtt::ApiReply& reply) {

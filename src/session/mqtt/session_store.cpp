@@ -64,6 +64,10 @@ void SessionStore::Continue(uint64_t delay_ms) {
     request.delay_ms = delay_ms;
     account_.api().Send(call_, std::move(request), std::move(done));
   };
+  if ((!is_loaded_ || is_changed_) && account_.streams().state() != StreamSetup::State::kReady) {
+    return send({.kind = ApiRequest::Kind::kWait},
+                [this](const mqtt::ApiReply& reply) { reply.ok() ? Continue() : Fail(reply); });
+  }
   if (!is_loaded_) {
     return send(LoadRequest(account_, hash_),
                 [this](const mqtt::ApiReply& reply) { OnLoaded(reply); });

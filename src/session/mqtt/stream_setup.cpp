@@ -85,12 +85,21 @@ void StreamSetup::Create(size_t stream, int replicas) {
                       on_reply);
 }
 
+void StreamSetup::SetSessionSubjects(std::string_view filter) {
+  const bool is_usable = filter.starts_with(mqtt::kSessionPrefix) && filter.ends_with(".>") &&
+                         handover::IsWord(filter) &&
+                         subject::IsValidLiteral(filter.substr(0, filter.size() - 2));
+  session_prefix_ = is_usable ? std::string(filter.substr(0, filter.size() - 1))
+                              : std::string(mqtt::kSessionPrefix) + account_.domain_token();
+}
+
 void StreamSetup::Finish(size_t stream, const mqtt::ApiReply& reply) {
   const std::string_view name = mqtt::kStreams[stream];
   next_check_ms_ = account_.context().timers.now() + kCheckIntervalMs;
   if (reply.ok()) {
     if (name == mqtt::kMessageStream || name == mqtt::kRetainedStream)
       lacks_ttl_ |= !mqtt::ReadStreamInfo(reply.body).allows_ttl;
+    if (name == mqtt::kSessionStream) SetSessionSubjects(mqtt::ReadStreamInfo(reply.body).subject);
     if (--unfinished_ > 0) return;
     allows_ttl_ = !lacks_ttl_;
     failure_ = {};
@@ -116,11 +125,13 @@ void StreamSetup::Finish(size_t stream, const mqtt::ApiReply& reply) {
 void StreamSetup::Export(handover::Writer& out) const {
   out.Flag(state_ == State::kReady);
   out.Flag(allows_ttl_);
+  out.Text(session_prefix_ + ">");
 }
 
 void StreamSetup::Import(handover::Reader& in) {
   if (in.Flag()) state_ = State::kReady;
   allows_ttl_ = in.Flag();
+  SetSessionSubjects(in.Text());
 }
 
 }  // namespace martlet::session

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 
 #include "handover/fields.h"
 #include "mqtt/stream_api.h"
@@ -27,6 +28,9 @@ class StreamSetup {
   State state() const { return state_; }
   /// REQUIRES: the state is kFailed.
   const mqtt::ApiReply& failure() const { return failure_; }
+  /// What the subjects of sessions begin with. A stream that was migrated from another domain keeps
+  /// its own. REQUIRES: they have been ready.
+  const std::string& session_prefix() const { return session_prefix_; }
   /// Whether stored messages may have a `Nats-TTL`.
   bool allows_ttl() const { return allows_ttl_; }
 
@@ -40,6 +44,7 @@ class StreamSetup {
   void LookUp(size_t stream);
   void OnFound(size_t stream, const mqtt::ApiReply& reply);
   void Create(size_t stream, int replicas);
+  void SetSessionSubjects(std::string_view filter);
   void Finish(size_t stream, const mqtt::ApiReply& reply);
 
   MqttAccount& account_;
@@ -48,6 +53,7 @@ class StreamSetup {
   bool lacks_ttl_ = false;  // in the present check
   size_t unfinished_ = 0;
   uint64_t next_check_ms_ = 0;
+  std::string session_prefix_;
   mqtt::ApiReply failure_;
   std::array<ApiClient::Pending, mqtt::kStreams.size()> calls_;
 };

@@ -132,7 +132,7 @@ void Sweeper::Read() {
   read_began_ms_ = mqtt_limits::UnixMs();
   account_.api().Send(read_,
                       {.subject = account_.ApiSubject("DIRECT.GET", mqtt::kSessionStream),
-                       .body = mqtt::NextMessagesBody(account_.SessionSubject("*"), next_sequence_),
+                       .body = mqtt::NextMessagesBody(">", next_sequence_),
                        .kind = ApiRequest::Kind::kBatch,
                        .repairs = false},
                       [this](const mqtt::ApiReply& reply) { OnRead(reply); });
@@ -144,8 +144,10 @@ void Sweeper::OnRead(const mqtt::ApiReply& reply) {
   if (is_message && found.sequence >= next_sequence_) {
     next_sequence_ = found.sequence + 1;
     const std::optional<mqtt::SessionRecord> record = mqtt::DecodeSessionRecord(reply.body);
-    Index(std::string(found.subject.substr(found.subject.rfind('.') + 1)), found.sequence,
-          record ? &*record : nullptr);
+    const std::string hash(found.subject.substr(found.subject.rfind('.') + 1));
+    // The stream of a hub without a domain also stores the sessions of its leaf nodes.
+    if (found.subject == account_.SessionSubject(hash))
+      Index(hash, found.sequence, record ? &*record : nullptr);
   }
   if (read_ != nullptr) return;
   read_ms_ = account_.context().timers.now();
