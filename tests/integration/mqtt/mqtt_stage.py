@@ -7,7 +7,8 @@ PERSISTENT = {4: {"version": 4, "clean": False}, 5: {"version": 5, "clean": Fals
 
 
 def config(mqtt="", top=""):
-    return f'http: 127.0.0.1:-1\njetstream {{ store_dir: "{{dir}}/store" }}\nmqtt {{ listen: 127.0.0.1:-1\n{mqtt} }}\n{top}'
+    return ('http: 127.0.0.1:-1\njetstream { store_dir: "{dir}/store" }\n'
+            f"mqtt {{ listen: 127.0.0.1:-1\n{mqtt} }}\n{top}")
 
 
 def state(server, stream, user=None):

@@ -109,7 +109,7 @@ def test_a_burst_keeps_its_order_in_any_pieces(broker, device, version):
     payloads = [b"%d" % i + b"." * (0, 0, 0, 5000, 70_000)[i // 100 % 5 if i % 100 < 3 else 0] for i in range(3000)]
     data = b"".join(publish_packet(f"t/{i // 700}", payload, version=version) for i, payload in enumerate(payloads))
     writer = device(one, "w", version=version)
-    for at in range(0, 300):
+    for at in range(300):
         writer.send(data[at:at + 1])
     writer.send(data[300:])
     for reader in readers:

@@ -1,0 +1,166 @@
+"""Three servers with three replicas: takeovers, kills, partitions and no quorum."""
+import random
+import signal
+
+import pytest
+
+from harness import wait_for
+from mqtt_stage import PERSISTENT
+from mqtt_wire import mqtt_port
+from replicated import Cluster, accounts
+from roaming_devices import Traffic
+
+APP = {"user": "app", "password": "app"}
+
+
+@pytest.fixture
+def cluster(server_command, backend):
+    started = []
+
+    def start(mqtt="", **options):
+        top = accounts() + f"mqtt {{ listen: 127.0.0.1:-1\n{mqtt} }}\n"
+        command = [*server_command, "--io_backend", backend, "--shards", "2"]
+        started.append(Cluster(command, [{}] * 3, top=top, **options))
+        return started[-1]
+
+    yield start
+    for one in started:
+        one.print_logs()
+        one.stop()
+
+
+@pytest.fixture
+def traffic():
+    started = []
+
+    def start(three, **options):
+        def ports():
+            return [mqtt_port(member) for member in three.members if "Server is ready" in member.log(since_start=True)]
+        started.append(Traffic(ports, **APP, **options))
+        return started[-1]
+
+    yield start
+    for one in started:
+        one.stop()
+
+
+def test_a_session_moves_between_members(cluster, device):
+    three = cluster("ack_wait: 1h")
+    first, second, third = three.members
+    writer = device(third, "w", **APP)
+    writer.publish("state", b"on", 1, retain=True)
+    assert [three.app.api("STREAM.INFO.$MQTT_" + name)["config"]["num_replicas"]
+            for name in ("sess", "msgs", "rmsgs", "qos2in", "out")] == [3] * 5
+    old = device(first, "d", **PERSISTENT[5], **APP)
+    old.subscribe("state", 1)
+    assert old.message()[1:4] == (b"on", 1, True)
+    writer.publish("state", b"off", 1)
+    sent = old.message(ack=False)
+    for member in (second, third, first):
+        new = device(member, "d", **PERSISTENT[5], **APP)
+        assert new.session_present and old.closed() == 0x8E
+        assert new.message(ack=False) == sent._replace(dup=True)
+        old = new
+    device(second, "d", **APP)
+    assert old.closed() == 0x8E
+    wait_for(lambda: three.app.api("STREAM.INFO.$MQTT_msgs")["state"]["consumer_count"] == 0, "no consumer")
+
+
+def test_clean_sessions_with_qos_0_need_no_quorum(cluster, device):
+    three = cluster("js_api_timeout: 300ms")
+    survivor = three.members[0]
+    before = device(survivor, "before", version=5, **APP)
+    wait_for(lambda: three.app.try_api("STREAM.NAMES").get("total") == 5, "the streams")
+    for member in three.others(survivor):
+        member.kill()
+    reader = device(survivor, "r", version=5, **APP)
+    assert reader.subscribe_all([("t", 0), ("u", 1)]) == [0, 0x80]
+    replaced = device(survivor, "w", version=5, will=("t", b"will"), **APP)
+    writer = device(survivor, "w", **APP)
+    assert (replaced.closed(), reader.message().payload) == (0x8E, b"will")
+    for i in range(3000):
+        writer.publish("t", b"%d" % i, retain=True)
+    assert reader.payloads(3000) == [b"%d" % i for i in range(3000)]
+    assert device(survivor).connect("p", **PERSISTENT[5], **APP) == 0x88
+    before.send_publish("v", qos=1)
+    assert before.closed() == 0x88
+
+
+def test_the_wills_of_a_dead_server_are_sent_once(cluster, device):
+    three = cluster()
+    dying, other, _ = three.members
+    watcher = device(other, "watcher", clean=False, **APP)
+    watcher.subscribe("wills/+", 2)
+    for name in ("stays away", "returns"):
+        device(dying, name, will=("wills/" + name, b"", 2), **APP).subscribe("t", 1)
+    device(other, "elsewhere", will=("wills/elsewhere", b"", 2), **APP)
+    dying.kill()
+    device(other, "returns", **APP)
+    assert watcher.message().topic == "wills/stays away"
+    wait_for(lambda: three.app.api("STREAM.INFO.$MQTT_msgs")["state"]["consumer_count"] == 1, "its consumer is gone")
+    device(other, "w", **APP).publish("wills/end", qos=2)
+    assert watcher.message().topic == "wills/end"
+
+
+def test_a_client_whose_session_was_given_up_in_a_partition_is_closed(cluster, device):
+    three = cluster(relayed=True, route_keys=" ping_interval: 300ms\n")
+    cut_off, other, _ = three.members
+    watcher = device(other, "watcher", **APP)
+    watcher.subscribe("will")
+    own = device(cut_off, "d", version=5, will=("will", b"gone"), **APP)
+    own.subscribe("t", 1)
+    cut_off.signal(signal.SIGSTOP)
+    assert watcher.message().payload == b"gone"
+    cut_off.signal(signal.SIGCONT)
+    assert own.closed() == 0x8E
+    device(cut_off, "w", **APP).publish("will", b"end", 1)
+    assert watcher.message().payload == b"end"
+
+
+def kill(three, member):
+    member.kill()
+    yield
+    three.revive()
+
+
+def freeze(three, member):
+    member.signal(signal.SIGSTOP)
+    yield
+    member.signal(signal.SIGCONT)
+
+
+def cut_routes(three, _):
+    for relay in three.relays.values():
+        relay.cut()
+    for relay in three.relays.values():
+        relay.heal()
+    yield
+
+
+@pytest.mark.parametrize("fault", [kill, freeze, cut_routes])
+def test_qos_1_loses_nothing_and_qos_2_repeats_nothing(cluster, traffic, full, fault):
+    three = cluster("ack_wait: 3s", relayed=fault is cut_routes)
+    load, choice = traffic(three), random.Random(1)
+    for round_number in range(20 if full else 2):
+        load.flows()
+        stream = "$MQTT_" + ("msgs", "out", "qos2in", "sess")[round_number % 4]
+        steps = fault(three, three.leader(stream) if round_number < 4 else choice.choice(three.members))
+        next(steps)
+        load.flows()
+        next(steps, None)
+        three.wait_until_healthy()
+    load.finish()
+
+
+def test_devices_stay_through_upgrades_of_all_members(cluster, traffic, device):
+    three = cluster()
+    watcher = device(three.members[0], "watcher", **APP)
+    watcher.subscribe("will")
+    load = traffic(three, roams=False, will=("will", b"gone"))
+    for member in three.members:
+        load.flows()
+        result = member.upgrade()
+        assert result.returncode == 0, result
+    load.flows()
+    assert watcher.received() == []
+    load.finish(in_order=True)
