@@ -92,7 +92,9 @@ class Successor {
         index_(count_),
         interconnect_(count_, size_t{1} << 18),
         placement_(count_, open_),
-        settings_(options, {.server_id = process.identity.id}),
+        settings_(options, {.server_id = process.identity.id,
+                            .server_name = options.server_name.empty() ? process.identity.id
+                                                                       : options.server_name}),
         kernel_(process.first_start_ns % (uint64_t{1} << 60) + kAgeNs),
         shared_{index_,
                 interconnect_,

@@ -12,12 +12,13 @@ import threading
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / folder) for folder in ("", "integration", "integration/leaves", "integration/sharing",
-                                                   "integration/upgrade")]
+                                                   "integration/mqtt", "integration/upgrade")]
 
 import jwts
 from account_user import User
 from handshake.link_peers import S2_IDENTIFIER, Hub, Leaf, Stranger, line_of, s2_stored
 from harness import Client, free_port, wait_for
+from mqtt_wire import PUBREC, PUBREL, Device, connect_packet, packet, publish_packet
 from server_process import Server
 from upgrades import real_program, script
 from web_user import BINARY, FINAL, PACKED, WebUser, frame, packed
@@ -242,8 +243,45 @@ def streams():
         return record
 
 
+def mqtt():
+    with start("""shards: 2
+      jetstream {store_dir: "{dir}/store", max_file: 1GB, max_mem: 1GB}
+      mqtt {listen: 127.0.0.1:-1}""") as server:
+        service = User(server).subscribe("service")
+        reader, writer, member, idle, half = (Device(server) for _ in range(5))
+        reader.connect("reader", version=5, clean=False, session_expiry=3600, receive_maximum=2)
+        reader.subscribe("t/#", 2, subscription_id=3)
+        reader.subscribe("back")
+        writer.connect("writer", version=5, clean=False, session_expiry=3600)
+        member.connect("member", version=5, keep_alive=60)
+        member.subscribe_all([("$share/g/jobs", 1), ("t", 0)])
+        idle.connect("idle", will=("will", b"gone"))
+        for payload in (b"released", b"sent", b"queued"):
+            writer.publish("t", payload, 2, alias=1)
+        writer.expect_ack(PUBREC, writer.send_publish("held", b"held", 2, packet_id=99))
+        writer.publish("jobs", b"job", 1)
+        released, _ = reader.message(ack=False), reader.message(ack=False)
+        reader.send_ack(PUBREC, released.id)
+        reader.expect_ack(PUBREL, released.id)
+        reader.publish("service", response="back", correlation=b"c")
+        reply = service.next().reply.encode()
+        while member.message(ack=False).payload != b"job":
+            pass
+        aliased, connect = publish_packet("", b"by alias", version=5, alias=1), connect_packet("half")
+        writer.send(aliased[:5])
+        half.send(connect[:5])
+        member.ping()
+        return capture(server, {
+            service: (b"PUB " + reply + b" 2\r\nok\r\n", b""),
+            reader: (b"", publish_packet("back", b"ok", version=5, correlation=b"c")),
+            writer: (aliased[5:] + packet(0xC0), packet(0xD0)),
+            member: (b"", publish_packet("t", b"by alias", version=5)),
+            idle: (packet(0xC0), packet(0xD0)),
+            half: (connect[5:], packet(0x20, b"\0\0"))})
+
+
 if __name__ == "__main__":
     os.makedirs(sys.argv[2], exist_ok=True)
-    for make in (clients, routes, compressed_routes, operator, streams, websockets, links):
+    for make in (clients, routes, compressed_routes, operator, streams, websockets, links, mqtt):
         if not (path := pathlib.Path(sys.argv[2], make.__name__)).exists():
             path.write_bytes(make())
