@@ -152,12 +152,16 @@ def print_row(*cells: str) -> None:
     print("| " + " | ".join(cells) + " |", flush=True)
 
 
+def three_digits(value: float) -> str:
+    return f"{float(f'{value:.3g}'):,.10g}"
+
+
 def cell(label: str, own: list[Figures], martlet: list[Figures]) -> str:
     if not own:
         return ""
-    median = float(f"{statistics.median(figures[label] for figures in own):.3g}")
     ratios = [ours[label] / theirs[label] for ours, theirs in zip(martlet, own) if theirs[label] and own is not martlet]
-    return f"{median:,.10g}" + (f" ({statistics.median(ratios):#.3g})" if ratios else "")
+    median = three_digits(statistics.median(figures[label] for figures in own))
+    return f"{median} ({three_digits(statistics.median(ratios))})" if ratios else median
 
 
 def compare(scenario: Scenario, commands: dict[str, list[str]], rounds: int) -> dict[str, Exception]:
