@@ -20,6 +20,7 @@ import contextlib
 import functools
 import json
 import os
+import re
 import shlex
 import statistics
 import subprocess
@@ -199,6 +200,7 @@ def main() -> int:
     parser.add_argument("--nats-server", default=reference_server(), help="by default that of tools/install-interop")
     parser.add_argument("--mosquitto", default=find_mosquitto())
     parser.add_argument("--load", default="build/bench/mqtt-load", help="the load generator")
+    parser.add_argument("--only", default="", metavar="REGEX", help="of the names of scenarios")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2, help="of each run with traffic")
     parser.add_argument("--sessions", type=int, default=10_000)
@@ -215,7 +217,7 @@ def main() -> int:
     print("|---" * (len(commands) + 2) + "|")
     status = 0
     for part in args.parts or parts:
-        for scenario in parts[part]:
+        for scenario in (one for one in parts[part] if re.search(args.only, one.name)):
             failures = compare(scenario, commands, args.rounds)
             if MARTLET in failures or any(isinstance(error, WrongDelivery) for error in failures.values()):
                 status = 1
