@@ -269,7 +269,8 @@ constexpr Key<Config> kServerKeys[] = {
     {{"unix_socket"}, "path or map", "", kRestart, &ReadUnixSocket,
      "Unix domain socket for local clients (Martlet only)"},
     {{"shards"}, "integer, 0 to 64", "0", kRestart, &ReadShards,
-     "Threads that serve clients; 0: one per CPU; at most 64 with jetstream.shards (Martlet only)",
+     "Threads that serve clients; 0: by the CPUs and their quota; at most 64 with jetstream.shards "
+     "(Martlet only)",
      {kLast, "Shards", &show::Of<&Options::shards>}},
     {{"io_backend"}, "auto, io_uring or epoll", "auto", kRestart, &ReadIoBackend,
      "Kernel interface (Martlet only)",

@@ -274,7 +274,7 @@ constexpr Flag kFlags[] = {
     {{"profile"}, Group::kEngine, "    --profile <name>",
      "Performance profile: balanced, latency or throughput (default: balanced)", &SetProfile},
     {{"shards"}, Group::kEngine, "    --shards <number>",
-     "Threads that serve clients, at most 64 (default: one per CPU)", &SetShards},
+     "Threads that serve clients, at most 64 (default: by the CPUs)", &SetShards},
     {{"io_backend"}, Group::kEngine, "    --io_backend <name>",
      "Kernel interface: auto, io_uring or epoll (default: auto)", &SetIoBackend},
     {{"log_format"}, Group::kEngine, "    --log_format <name>",
