@@ -197,7 +197,7 @@ constexpr Key<JetStream> kServerLimitKeys[] = {
     {{"max_request_batch"}, "integer", "no limit", kHot, &Read<&JetStream::max_request_batch>,
      "Highest max_batch of a consumer"},
     {{"default_max_consumers"}, "integer", "1000", kHot, &Read<&JetStream::max_consumers>,
-     "Consumers per stream, unless the stream or account sets a limit; -1: no limit"},
+     "Consumers per stream, unless the stream or account sets a limit; not for MQTT; -1: no limit"},
     {{"duplicate_window"}, "duration", "no limit", kHot, &ReadDuplicateWindow,
      "Longest duplicate window of a stream"},
     {{"batch"}, "map", "", kHot, &ReadBatchLimits, "Limits of batch publishing"},
