@@ -68,9 +68,7 @@ void MqttOutput::Deliver(const Subscription& subscription, const Message& messag
     const std::string_view line = message.payload_line(i);
     one.headers = line.substr(0, message.header_bytes);
     one.payload = line.substr(message.header_bytes, one.payload.size());
-    if (DeliverMarked(one, options, message) && !one.reply.empty() &&
-        recipient_.access() != nullptr)
-      recipient_.access()->OnRequest(one.reply, recipient_.core());
+    DeliverMarked(one, options, message);
   }
 }
 
@@ -91,25 +89,22 @@ void MqttOutput::DeliverPlain(const mqtt::Outgoing& first, const Message& run) {
   Count(0, run.count, run.count * payload_bytes);
 }
 
-bool MqttOutput::DeliverMarked(mqtt::Outgoing one, const mqtt::FilterOptions& options,
+void MqttOutput::DeliverMarked(mqtt::Outgoing one, const mqtt::FilterOptions& options,
                                const Message& message) {
   const mqtt::Marks marks = mqtt::ReadMarks(one.headers);
   // What a stream passes on keeps its headers, but gets no second stored copy.
   const bool is_from_stream = marks.is_from_stream || !message.shown_subject.empty() ||
                               message.reply.starts_with("$JS.ACK.");
   const bool comes_from_consumer = marks.qos > 0 && options.qos > 0 && !is_from_stream;
-  if (comes_from_consumer || (options.no_local && marks.from == hash_)) return false;
+  if (comes_from_consumer || (options.no_local && marks.from == hash_)) return;
   if (marks.expires_ms != 0) {
     const auto left = marks.SecondsLeft(base::UnixNanoseconds() / 1'000'000);
-    if (!left) {
-      recipient_.core().stats.mqtt_dropped.Add();
-      return false;
-    }
+    if (!left) return recipient_.core().stats.mqtt_dropped.Add();
     one.expiry_s = *left;
   }
   one.retain = marks.retain &&
                (options.retain_as_published || one.subject.starts_with(mqtt::kCertificatePrefix));
-  return Write(one, message.memory);
+  Write(one, message.memory);
 }
 
 bool MqttOutput::Write(const mqtt::Outgoing& message, base::KeptMemory* memory) {
@@ -134,8 +129,17 @@ bool MqttOutput::Write(const mqtt::Outgoing& message, base::KeptMemory* memory) 
                             " size=" + std::to_string(message.payload.size()) +
                             " pi=" + std::to_string(message.packet_id)));
   }
+  if (version_ == mqtt::Version::k5 && recipient_.access() != nullptr) PermitResponse(message);
   Count(message.qos, 1, message.payload.size());
   return true;
+}
+
+void MqttOutput::PermitResponse(const mqtt::Outgoing& request) {
+  const auth::Permissions* const allowed = recipient_.permissions();
+  std::string_view subject;
+  if (allowed != nullptr && allowed->replies()) subject = mqtt::ReadMarks(request.headers).response;
+  if (subject.empty()) subject = request.reply;
+  if (!subject.empty()) recipient_.access()->OnRequest(subject, recipient_.core());
 }
 
 void MqttOutput::Count(uint8_t qos, uint32_t messages, uint64_t bytes) {

@@ -56,7 +56,8 @@ class MqttOutput {
 
  private:
   void DeliverPlain(const mqtt::Outgoing& first, const Message& run);
-  bool DeliverMarked(mqtt::Outgoing one, const mqtt::FilterOptions& options,
+  void PermitResponse(const mqtt::Outgoing& request);
+  void DeliverMarked(mqtt::Outgoing one, const mqtt::FilterOptions& options,
                      const Message& message);
   void Count(uint8_t qos, uint32_t messages, uint64_t bytes);
 

@@ -41,7 +41,8 @@ bool FitsAsHeader(std::string_view name, std::string_view value) {
            std::string_view("\"(),/:;<=>?@[\\]{}").find(c) == std::string_view::npos;
   };
   return !name.empty() && std::ranges::all_of(name, is_token) && FitsAsValue(value) &&
-         !base::EqualNoCase(name, "content-type") && (!IsServerHeader(name) || name == kMessageId);
+         !base::EqualNoCase(name, "content-type") &&
+         (!IsServerHeader(name) || (name == kMessageId && !value.starts_with(kQos2IdPrefix)));
 }
 
 std::string PercentEncoded(std::string_view text) {
@@ -212,9 +213,10 @@ std::string StoredHeaders(std::string_view live) {
   stored.reserve(live.size());
   stored = kHeadersBegin;
   ForEachHeader(live, [&](std::string_view name, std::string_view value) {
+    if (name.find('\r') != name.npos || value.find('\r') != value.npos) return;
     if (name == kMessageId) {
       if (!value.starts_with(kQos2IdPrefix)) AppendLine(kStoredMessageId, value, stored);
-    } else if (!IsCommand(name) && name.find('\r') == name.npos && value.find('\r') == name.npos) {
+    } else if (!IsCommand(name)) {
       AppendLine(name, value, stored);
     }
   });

@@ -17,9 +17,7 @@ namespace martlet::mqtt {
 inline constexpr unsigned kQos1Ids = 32749;
 inline constexpr unsigned kIdsInRange = 509;
 inline constexpr unsigned kConsumerRanges = 63;
-/// The last range is for retained messages, which are not repeated.
-inline constexpr unsigned kRetainedRange = kConsumerRanges;
-static_assert(kQos1Ids + (kRetainedRange + 1) * kIdsInRange <= UINT16_MAX);
+static_assert(kQos1Ids + kConsumerRanges * kIdsInRange <= UINT16_MAX);
 
 /// A part of the stored format: it must be the same in every release.
 inline unsigned RangeOf(std::string_view consumer) {

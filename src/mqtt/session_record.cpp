@@ -16,7 +16,6 @@ std::string ToBase64(std::string_view bytes) {
 }
 
 void WriteWill(const Will& will, json::Writer& json) {
-  json.Key("will");
   json.BeginObject();
   json.Member("subject", will.subject);
   json.OptionalMember("properties", ToBase64(will.properties));
@@ -42,7 +41,11 @@ void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json
   json.OptionalMember("swept", record.is_swept);
   json.OptionalMember("ended", record.has_ended);
   json.OptionalList("obsolete", record.obsolete);
-  if (record.will) WriteWill(*record.will, json);
+  json.OptionalList("left", record.left_shared);
+  if (record.will) {
+    json.Key("will");
+    WriteWill(*record.will, json);
+  }
   json.Key("options");
   json.BeginObject();
   for (const auto& [key, options] : record.filters) {
@@ -132,6 +135,11 @@ void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecor
       if (IsConsumerName(one.text)) record.obsolete.emplace_back(one.text);
     }).IgnoreError();
   }
+  if (name == "left" && value.kind == json::Kind::kArray) {
+    json::ReadArray(value.text, [&](const json::Value& one) {
+      record.LeaveShared(std::string(one.text));
+    }).IgnoreError();
+  }
   if (name != "options") return;
   ForEachMember(value, [&](std::string_view key, const json::Value& options) {
     const auto filter = record.filters.find(key);
@@ -146,6 +154,23 @@ std::vector<std::string> SessionRecord::ConsumerNames() const {
   for (const auto& [key, consumer] : consumers) names.push_back(consumer.name);
   if (releases) names.push_back(releases->name);
   return names;
+}
+
+std::vector<std::string> SessionRecord::SharedFilters() const {
+  std::vector<std::string> keys = left_shared;
+  for (auto one = filters.lower_bound("$share.");
+       one != filters.end() && one->first.starts_with("$share."); ++one) {
+    if (one->second.qos > 0) keys.push_back(one->first);
+  }
+  return keys;
+}
+
+void SessionRecord::LeaveShared(const std::string& key) {
+  // Sweepers have long read the earlier ones.
+  constexpr size_t kLeftMax = 64;
+  std::erase(left_shared, key);
+  if (left_shared.size() >= kLeftMax) left_shared.erase(left_shared.begin());
+  left_shared.push_back(key);
 }
 
 size_t SessionRecord::EstimatedBytes() const {
@@ -196,13 +221,13 @@ std::optional<SessionRecord> DecodeSessionRecord(std::string_view json) {
   SessionRecord record;
   record.expiry_s = kNever;
   record.may_hold_messages = true;
-  json::Value own;
+  std::string own;  // a copy, because the text of a value ends with its visit
   const auto kind = json::ReadObject(json, [&](std::string_view name, const json::Value& value) {
     if (name == "origin") record.origin = value.text;
     if (name == "id") record.client_id = value.text;
     if (name == "clean" && value.boolean) record.expiry_s = 0;
     if (name == "pubrel") record.releases = ReadConsumer(value);
-    if (name == "martlet" && value.kind == json::Kind::kObject) own = value;
+    if (name == "martlet" && value.kind == json::Kind::kObject) own = value.text;
     if (name != "subs" && name != "cons") return;
     ForEachMember(value, [&](std::string_view key, const json::Value& one) {
       if (name == "subs") {
@@ -214,10 +239,21 @@ std::optional<SessionRecord> DecodeSessionRecord(std::string_view json) {
   });
   if (!kind.ok() || record.client_id.empty()) return std::nullopt;
   if (!IsConsumerName(record.origin)) record.origin.clear();
-  ForEachMember(own, [&](std::string_view name, const json::Value& value) {
-    ReadOwnMember(name, value, record);
-  });
+  ForEachMember(
+      {.kind = json::Kind::kObject, .text = own},
+      [&](std::string_view name, const json::Value& value) { ReadOwnMember(name, value, record); });
   return record;
+}
+
+std::string EncodeWill(const std::optional<Will>& will) {
+  std::string text;
+  json::Writer json(text);
+  if (will) WriteWill(*will, json);
+  return text;
+}
+
+std::optional<Will> DecodeWill(std::string_view json) {
+  return ReadWill({.kind = json::Kind::kObject, .text = json});
 }
 
 Deadlines DeadlinesOf(const SessionRecord& record, uint32_t expiry_max_s) {
@@ -235,9 +271,14 @@ int64_t NextSweep(const SessionRecord& record, uint32_t expiry_max_s) {
   // The record of an ended session stays until all servers have read it. One that was cut off
   // learns from it that its client has been given up.
   constexpr int64_t kEndedMs = 2000;
+  constexpr int64_t kSharedMs = 10'000;  // until a shared consumer that it was the last of is gone
   constexpr int64_t kSweptMs = 3'600'000;
-  if (record.has_ended && !record.will)
-    return record.disconnected_ms + (record.is_swept ? kSweptMs : kEndedMs);
+  if (record.has_ended && !record.will && record.disconnected_ms != 0) {
+    const bool has_shared = !record.SharedFilters().empty();
+    return record.disconnected_ms + (record.is_swept ? kSweptMs
+                                     : has_shared    ? kSharedMs
+                                                     : kEndedMs);
+  }
   const Deadlines deadlines = DeadlinesOf(record, expiry_max_s);
   return std::min(deadlines.will, deadlines.end);
 }

@@ -55,9 +55,15 @@ struct SessionRecord {
   std::optional<Will> will;
   std::vector<std::string> obsolete;  // the names of consumers that are still to be deleted
 
+  /// Shared filters with QoS of which it was a member, because their consumers may be unused now.
+  std::vector<std::string> left_shared;
+
+  /// The keys of all shared filters with QoS that it has, or has left.
+  std::vector<std::string> SharedFilters() const;
+  void LeaveShared(const std::string& key);
   /// The names of all its consumers, the obsolete ones included.
   std::vector<std::string> ConsumerNames() const;
-  /// Of its JSON, rather too much.
+  /// Of its JSON, unless many of its characters are escaped.
   size_t EstimatedBytes() const;
 };
 
@@ -69,6 +75,10 @@ std::string FilterKeyOf(std::string_view consumer_key);
 std::string Encode(const SessionRecord& record, bool whole = false);
 /// Nothing: it is no session record.
 std::optional<SessionRecord> DecodeSessionRecord(std::string_view json);
+
+/// For a will that is in no record. Empty: there is none.
+std::string EncodeWill(const std::optional<Will>& will);
+std::optional<Will> DecodeWill(std::string_view json);
 
 /// The times at which somebody has to act on a record, in Unix milliseconds.
 struct Deadlines {

@@ -41,6 +41,7 @@ constexpr bool HidesFromWildcard(std::string_view filter, std::string_view subje
 /// Whether servers read what is published there, so that no device may.
 constexpr bool IsServerSubject(std::string_view subject) {
   if (!subject.starts_with('$')) return subject.starts_with("_GR_.");
+  if (subject.starts_with("$SYS.broker.connection.")) return false;  // a bridge tells its state
   const std::string_view root = subject.substr(0, subject.find('.'));
   return root == "$MQTT" || root == "$JS" || root == "$JSC" || root == "$NRG" || root == "$SYS" ||
          root == "$share";

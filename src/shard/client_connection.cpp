@@ -165,7 +165,7 @@ class ClientConnection::Opening final : public transport::TlsHost,
     session().leaf()->SetFrameCompressor(*this);
     return true;
   }
-  void OnMqtt() override { session().AcceptMqtt(ListenerId::kMqttWebsocket); }
+  void OnMqtt() override { connection_.BecomeMqtt(ListenerId::kMqttWebsocket); }
   void CompressFrames(s2::Level level) override {
     connection_.Encode();
     frames_->Compress(level, session().context().s2);
@@ -277,13 +277,18 @@ void ClientConnection::BecomeLink(ListenerId listener) {
   session_.AcceptLeaf(listener);
 }
 
+void ClientConnection::BecomeMqtt(ListenerId listener) {
+  ExpectUnreadInput();
+  session_.AcceptMqtt(listener);
+}
+
 void ClientConnection::Start(bool over_limit) {
   using Protocol = session::ListenerRow::Protocol;
   const session::ListenerSettings& settings = session_.listener();
   const ListenerId listener = session_.identity().listener();
   const Protocol protocol = session::RowOf(listener).protocol;
   if (protocol == Protocol::kLeaf) BecomeLink(listener);
-  if (protocol == Protocol::kMqtt) session_.AcceptMqtt(listener);
+  if (protocol == Protocol::kMqtt) BecomeMqtt(listener);
   if (protocol == Protocol::kNatsOverWebsocket) {  // the session begins after the HTTP request
     opening_ = std::make_unique<Opening>(*this);
     SetLayer(opening_->AwaitUpgrade(settings.tls, over_limit));
@@ -313,7 +318,7 @@ void ClientConnection::Import(handover::Reader& in) {
     shard_.admission().TurnIntoLink();
     session_.AcceptLeaf(listener);
   }
-  if (session::IsMqtt(listener)) session_.AcceptMqtt(listener);
+  if (session::IsMqtt(listener)) BecomeMqtt(listener);
   session::ClientHandover::Import(session_, in);
   transport::WebsocketFrames* const frames = ImportLayers(in);
   if (frames != nullptr && session_.is_leaf_link()) {

@@ -32,6 +32,7 @@ class ClientConnection final : public Connection {
   class Opening;
 
   void BecomeLink(session::ListenerId listener);
+  void BecomeMqtt(session::ListenerId listener);
   handover::Features session_needs() const override {
     return session::ClientHandover::Needs(session_);
   }

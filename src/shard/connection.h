@@ -122,6 +122,9 @@ class Connection : public delivery::Transport {
   /// Before Open(). The socket has no acknowledgements, and refuses output as soon as its peer has
   /// closed.
   void SetUnixSocket() { is_unix_ = true; }
+  /// Its session pauses as a matter of course, so input that the peer sent before its close may be
+  /// unread when a send fails.
+  void ExpectUnreadInput() { may_have_unread_input_ = true; }
   /// Instead of Open(), for a socket that the previous binary has handed over. Nothing is read or
   /// sent before the first turn.
   void OpenHandedOver();
@@ -193,7 +196,7 @@ class Connection : public delivery::Transport {
   bool is_watched_ = false;
   bool gone_ = false;
   bool holds_input_ = false;
-  bool may_have_unread_input_ = false;  // because an upgrade has not read for a while
+  bool may_have_unread_input_ = false;  // because it has not read for a while
   bool is_kept_open_ = false;
   bool awaits_turn_ = false;                        // Resume() is pending
   std::optional<delivery::CloseReason> input_end_;  // the peer's end came; closes when worked off

@@ -174,6 +174,7 @@ void ConsumerFeed::OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& mess
     if (at.pending == 0 && !std::exchange(is_caught_up_, true)) feeds_.OnProgress();
   } else if (Offer(at, message, is_new)) {
     position_.Take(at);
+    feeds_.sender().OnSettled();
   } else {
     is_suspended_ = true;
     inbox_.Close();

@@ -54,6 +54,7 @@ class ConsumerFeed {
   /// Empty: it is not shared.
   std::string_view group() const;
   bool has_releases() const { return key_.empty(); }
+  uint8_t qos() const { return options_.qos; }
   unsigned id_range() const { return id_range_; }
   /// Whether the consumer is known to be there.
   bool exists() const { return exists_; }

@@ -30,6 +30,8 @@ class Importers {
 
   /// Visits only accounts that have the streams of MQTT.
   void ForEachCopy(AccountId account, std::string_view subject, Visit visit);
+  /// Its stream has not answered, so it gets no copies while that has no subscription.
+  void OnSilent(AccountId account) { with_streams_.erase(account); }
   void OnAccountsChanged() {
     by_exporter_.clear();
     is_indexed_ = false;

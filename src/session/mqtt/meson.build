@@ -8,6 +8,7 @@ mqtt_session_sources = files(
   'mqtt_connect.cpp',
   'mqtt_publisher.cpp',
   'mqtt_sender.cpp',
+  'mqtt_sender_releases.cpp',
   'mqtt_service.cpp',
   'mqtt_session.cpp',
   'mqtt_subscriber.cpp',

@@ -36,7 +36,7 @@ std::string MqttAccount::DomainToken(const ShardContext& context, AccountId acco
   const auto own = options.default_js_domains.find(context.accounts[account].name);
   std::string domain = own != options.default_js_domains.end() ? own->second : std::string();
   if (domain.empty()) domain = options.mqtt.js_domain;
-  if (domain.empty()) domain = options.jetstream.domain;
+  if (domain.empty() && own == options.default_js_domains.end()) domain = options.jetstream.domain;
   return domain.empty() ? domain : domain + ".";
 }
 
@@ -46,7 +46,8 @@ MqttAccount::MqttAccount(MqttService& service, AccountId id)
       reply_prefix_(std::string(mqtt::kReplyPrefix) + service.origin() + "."),
       domain_token_(DomainToken(service.context(), id)) {
   const JetStreamOptions& own = context().options->jetstream;
-  has_local_streams_ = own.enabled && domain_token_ == (own.domain.empty() ? "" : own.domain + ".");
+  has_local_streams_ = own.enabled && !context().options->default_js_domains.contains(name()) &&
+                       domain_token_ == (own.domain.empty() ? "" : own.domain + ".");
   // Only a client's requests are translated from the spelling with the server's own domain.
   api_prefix_ = "$JS." + (has_local_streams_ ? "" : domain_token_) + "API.";
   bus().Open(replies_, id, reply_prefix_ + ">",
@@ -76,11 +77,17 @@ bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {
 
 void MqttAccount::OnReply(const BusMessage& message) {
   const ReplySubject subject(message.subject);
+  // An error does not name its domain.
+  if (has_local_streams_ && message.is_from_link && subject.kind != "PING") return;
   if (subject.kind == "W") {
     if (StoreQueue* const queue = service_.FindQueue(NumberIn(subject.first)))
       queue->OnReply(NumberIn(subject.second), *this, message);
   } else if (subject.kind == "R" || subject.kind == "SP") {
     api_.OnReply(NumberIn(subject.kind == "R" ? subject.first : subject.second), message);
+  } else if (subject.kind == "PING" && !subject.first.empty()) {
+    bus().Send(id_,
+               std::string(mqtt::kReplyPrefix).append(subject.first) + ".PONG." + service_.origin(),
+               {}, {}, {});
   } else if (subject.kind == "LOST") {
     MqttSession* const session = FindSession(subject.first);
     if (session != nullptr && session->record().connection == message.body) session->OnLost();
@@ -101,7 +108,7 @@ void MqttAccount::AddSession(MqttSession& session, bool announces) {
                [this](const BusMessage& message) { OnSaveNotice(message); });
   }
   MqttSession*& place = sessions_[session.hash()];
-  if (MqttSession* const before = std::exchange(place, &session)) before->OnTakeover();
+  if (MqttSession* const before = std::exchange(place, &session)) before->OnTakeover(false);
   if (!announces) return;
   const mqtt::SessionRecord& record = session.record();
   bus().PublishOnce(
@@ -116,15 +123,17 @@ void MqttAccount::RemoveSession(const MqttSession& session) {
 // It needs no JetStream, so it also works for clean sessions, and without a quorum.
 void MqttAccount::OnConnectNotice(const BusMessage& message) {
   // A notice can be late. Clocks decide only then, because they may differ.
-  constexpr int64_t kLateMs = 5000;
+  constexpr uint64_t kLateMs = 5000;
   const ReplySubject subject(message.subject);
   MqttSession* const session = FindSession(subject.first);
   if (session == nullptr || subject.origin == service_.origin()) return;
   const mqtt::SessionRecord& own = session->record();
   if (message.body != domain_token_ + own.client_id) return;
-  const bool is_late = NumberIn(subject.second) < static_cast<uint64_t>(own.connected_ms) &&
-                       mqtt_limits::UnixMs() < own.connected_ms + kLateMs;
-  if (!is_late) session->OnTakeover();
+  const auto now_ms = static_cast<uint64_t>(mqtt_limits::UnixMs());
+  const auto own_ms = static_cast<uint64_t>(own.connected_ms);
+  const uint64_t other_ms = NumberIn(subject.second);
+  if (other_ms >= own_ms || now_ms >= own_ms + kLateMs)
+    session->OnTakeover(now_ms > other_ms + mqtt_limits::kTakeoverMs);
 }
 
 // The answer of the stream to another server, which has saved a session. nats-server sends no other

@@ -88,7 +88,7 @@ class MqttAccount {
   StreamSetup streams_{*this};
   Responses responses_{*this};
   StoreQueue own_writes_{*this, nullptr};
-  /// Those with a client, by the hash of its id.
+  /// The last one of each client id, by its hash.
   absl::flat_hash_map<std::string, MqttSession*, base::TextHash, std::equal_to<>> sessions_;
   base::Timer wake_timer_ = base::Timer::Bind<&MqttAccount::SendWakeUp>(this);
 };

@@ -31,6 +31,14 @@ bool MqttBus::HasInterest(AccountId account, std::string_view subject,
          std::any_of(match.leaves.begin(), match.leaves.end(), is_it);
 }
 
+bool MqttBus::HasRoutedInterest(AccountId account, std::string_view subject,
+                                std::string_view filter_prefix) {
+  return std::ranges::any_of(
+      context_.cache.MatchOnce(account, subject).remote, [&](const subject::Filter* one) {
+        return one->leaf() == nullptr && one->text().starts_with(filter_prefix);
+      });
+}
+
 Message MqttBus::Describe(AccountId account, std::string_view subject, size_t header_bytes,
                           std::string_view payload) {
   const auto digits = [](std::array<char, 20>& text, size_t number) {
@@ -84,9 +92,10 @@ bool MqttBus::Send(AccountId account, std::string_view subject, std::string_view
 }
 
 void MqttBus::OnMessage(const Subscription& subscription, const Message& message,
-                        const delivery::Source& /*source*/) {
+                        const delivery::Source& source) {
   const std::string_view sid = subscription.sid();
   Queued queued = {};
+  queued.is_from_link = IsFromLeaf(source.origin) || !message.leaf_origin().empty();
   std::from_chars(sid.data(), sid.data() + sid.size(), queued.inbox);
   for (uint32_t i = 0; i < message.count; ++i) {
     const std::string_view payload = message.payload_line(i).substr(0, message.payload.size());
@@ -112,7 +121,7 @@ void MqttBus::Work() {
   };
   for (const Queued& one : working_) {
     const BusMessage message = {take(one.sizes[0]), take(one.sizes[1]), take(one.sizes[2]),
-                                take(one.sizes[3]), take(one.sizes[4])};
+                                take(one.sizes[3]), take(one.sizes[4]), one.is_from_link};
     const auto found = inboxes_.find(one.inbox);
     // A copy, because the handler may destroy its inbox.
     if (found != inboxes_.end()) Handler(found->second->handler_)(message);

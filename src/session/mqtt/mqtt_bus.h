@@ -21,6 +21,7 @@ struct BusMessage {
   std::string_view reply;
   std::string_view headers;
   std::string_view body;
+  bool is_from_link = false;  // to a leaf node or a hub, of any member
 };
 
 /// Calls a handler for each message to an inbox, in the same turn and outside the delivery, so that
@@ -58,6 +59,10 @@ class MqttBus final : public Service {
   /// Whether `subject` is wanted, on any server, by a filter that begins with `filter_prefix`.
   bool HasInterest(AccountId account, std::string_view subject, std::string_view filter_prefix);
 
+  /// The same, but only on other members of the cluster.
+  bool HasRoutedInterest(AccountId account, std::string_view subject,
+                         std::string_view filter_prefix);
+
   /// Publishes for a client, or as the server (null). Returns false if nobody wants it.
   bool Send(AccountId account, std::string_view subject, std::string_view reply,
             std::string_view headers, std::string_view body, Recipient* publisher = nullptr);
@@ -70,6 +75,7 @@ class MqttBus final : public Service {
  private:
   struct Queued {
     uint64_t inbox;
+    bool is_from_link;
     std::array<uint32_t, 5> sizes;  // of the members of BusMessage, which follow each other
   };
 

@@ -258,7 +258,10 @@ void MqttClient::CloseForTakeover() {
   if (client_.closing()) return;
   client_.context().stats.mqtt_takeovers.Add();
   client_.Log(LogLevel::kWarning,
-              "Closing because another connection has started with the same client ID: " +
+              (session_->is_lost()
+                   ? "Closing because its session was resumed or given up elsewhere while this "
+                     "server was cut off: "
+                   : "Closing because a remote connection has started with the same client ID: ") +
                   base::GoQuote(client_.identity().mqtt_client()));
   client_.Close(CloseReason::kDuplicateClientId);
 }

@@ -17,8 +17,12 @@ namespace martlet::session::mqtt_limits {
 /// Messages with QoS 1 or 2 that a client may have under way to the server.
 inline constexpr uint16_t kReceiveMaximum = 1024;
 inline constexpr uint16_t kTopicAliases = 64;
+/// A SUBSCRIBE is handled in one turn.
+inline constexpr size_t kFiltersInPacket = 10'000;
 /// Of a control line, for the prefixes of the streams and for reply subjects.
 inline constexpr size_t kSubjectReserveBytes = 160;
+/// That a new connection waits for the one before it to finish.
+inline constexpr uint64_t kTakeoverMs = 1000;
 /// Until what has failed is tried again for a client that is still there.
 inline constexpr uint64_t kRetryMs = 2000;
 

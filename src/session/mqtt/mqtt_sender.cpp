@@ -1,7 +1,6 @@
 #include "session/mqtt/mqtt_sender.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "mqtt/headers.h"
 #include "mqtt/packet_ids.h"
@@ -16,19 +15,10 @@
 namespace martlet::session {
 namespace {
 
-constexpr std::string_view kReleasedMessageHeader = "Nmqtt-Seq";  // {consumer}.{sequence}
-
 // For a retained message the options have the lower QoS already.
 uint8_t QosOf(const MqttSender::Offer& offer) {
   if (offer.feed == nullptr || offer.options.qos < 2) return offer.options.qos;
   return mqtt::ReadMarks(offer.headers).qos == 2 ? 2 : 1;
-}
-
-template <class Number>
-Number NumberAtFront(std::string_view text) {
-  Number number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
 }
 
 }  // namespace
@@ -92,11 +82,11 @@ uint16_t MqttSender::ChoosePacketId(const Offer& offer, uint8_t qos) {
     }
     return last_packet_id_;
   }
-  const unsigned range = offer.feed == nullptr ? mqtt::kRetainedRange : offer.feed->id_range();
+  const unsigned range = offer.feed == nullptr ? 0 : offer.feed->id_range();
   const uint64_t sequence = offer.feed == nullptr ? last_packet_id_++ : offer.sequence;
   // Nothing depends on the identifier of a message with QoS 1, so it may take the next free one.
   constexpr uint64_t kTries = 64;
-  for (uint64_t i = 0; i < (qos == 2 && offer.feed != nullptr ? 1 : kTries); ++i) {
+  for (uint64_t i = 0; i < (qos == 2 ? 1 : kTries); ++i) {
     const uint16_t id = mqtt::PacketIdOf(qos, range, sequence + i);
     if (!in_flight_.contains(id)) return id;
   }
@@ -143,7 +133,9 @@ bool MqttSender::Write(const Offer& offer, uint8_t qos, uint16_t packet_id) {
   ClientSession& client = mqtt_.client();
   delivery::ShardStats& stats = client.context().stats;
   const mqtt::Marks marks = mqtt::ReadMarks(offer.headers);
-  const auto left = marks.expires_ms == 0 ? 0 : marks.SecondsLeft(mqtt_limits::UnixMs());
+  auto left = marks.expires_ms == 0 ? 0 : marks.SecondsLeft(mqtt_limits::UnixMs());
+  // The client may hold its identifier, and only the whole exchange frees that.
+  if (!left && qos == 2 && offer.dup) left = 1;
   if (!left) {
     stats.mqtt_dropped.Add();
     return false;
@@ -229,8 +221,7 @@ mqtt::Fault MqttSender::OnAck(const mqtt::Ack& ack) {
     return {};
   }
   --unfinished_;
-  if (message.stage == Stage::kReleased && mqtt_.session().is_durable() &&
-      (message.sequence != 0 || message.releases != nullptr)) {
+  if (message.has_release) {
     message.stage = Stage::kCompleted;
     completed_.push_back(ack.packet_id);
     OnSettled();
@@ -239,102 +230,6 @@ mqtt::Fault MqttSender::OnAck(const mqtt::Ack& ack) {
   }
   Flush();
   return {};
-}
-
-void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
-  const InFlight& message = in_flight_.find(packet_id)->second;
-  std::string headers = std::string(mqtt::kHeadersBegin) + "\r\n";
-  mqtt::AddHeader("Nmqtt-PubRel", std::to_string(packet_id), headers);
-  if (message.feed != nullptr) {
-    mqtt::AddHeader(kReleasedMessageHeader,
-                    message.feed->name() + "." + std::to_string(message.sequence), headers);
-  }
-  const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
-    if (reply.is_temporary) return StoreRelease(packet_id, mqtt_limits::kRetryMs);
-    if (!reply.ok()) return mqtt_.Refuse({Reason::kQuotaExceeded, "unable to store a PUBREL"});
-    SendRelease(packet_id, in_flight_.find(packet_id)->second);
-  };
-  mqtt_.session().account().api().Send(release_calls_[packet_id],
-                                       {.subject = std::string(mqtt::kReleasePrefix) + mqtt_.hash(),
-                                        .headers = std::move(headers),
-                                        .delay_ms = delay_ms},
-                                       on_reply);
-}
-
-void MqttSender::SendRelease(uint16_t packet_id, InFlight& message) {
-  release_calls_.erase(packet_id);
-  message.stage = Stage::kReleased;
-  mqtt_.SendAck({PacketType::kPubrel, packet_id});
-  if (message.feed != nullptr) message.feed->Ack(message.sequence, message.delivery);
-}
-
-void MqttSender::OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at,
-                           std::string_view headers, bool is_new,
-                           absl::FunctionRef<ConsumerFeed*(std::string_view)> find) {
-  const auto packet_id = NumberAtFront<uint16_t>(mqtt::LastHeader(headers, "Nmqtt-PubRel"));
-  const std::string_view named = mqtt::LastHeader(headers, kReleasedMessageHeader);
-  const size_t dot = std::min(named.find('.'), named.size());
-  ConsumerFeed* const feed = find(named.substr(0, dot));
-  const auto sequence = NumberAtFront<uint64_t>(named.substr(std::min(dot + 1, named.size())));
-
-  auto found = in_flight_.find(packet_id);
-  if (found == in_flight_.end() && is_new && packet_id != 0) {
-    // Of an earlier connection.
-    found = in_flight_
-                .emplace(packet_id,
-                         InFlight{.feed = feed, .sequence = sequence, .stage = Stage::kReleased})
-                .first;
-    ++unfinished_;
-    if (feed != nullptr) {
-      for (auto one = waiting_.begin(); one != waiting_.end();) {
-        const bool is_it = one->offer.feed == feed && one->offer.sequence == sequence;
-        if (is_it) feed->Ack(sequence, one->offer.delivery);
-        one = is_it ? Dequeue(one) : std::next(one);
-      }
-      packet_ids_[{feed, sequence}] = packet_id;
-    }
-    mqtt_.SendAck({PacketType::kPubrel, packet_id});
-  }
-  InFlight* const message = found == in_flight_.end() ? nullptr : &found->second;
-  if (message != nullptr && message->release_sequence == at.sequence) {
-    if (message->stage == Stage::kReleased && at.count > 1 && mqtt_.version() != mqtt::Version::k5)
-      mqtt_.SendAck({PacketType::kPubrel, packet_id});
-    return;
-  }
-  // Stored twice, or its deletion is repeated.
-  if (message == nullptr || message->qos != 2 || message->releases != nullptr ||
-      (sequence != 0 && message->sequence != sequence)) {
-    return releases.Ack(at.sequence, at.delivery);
-  }
-  message->releases = &releases;
-  message->release_sequence = at.sequence;
-  message->release_delivery = at.delivery;
-  if (message->stage < Stage::kReleased) SendRelease(packet_id, *message);
-  OnSettled();
-}
-
-void MqttSender::OnSettled() {
-  std::erase_if(completed_, [this](uint16_t packet_id) {
-    const InFlight& message = in_flight_.find(packet_id)->second;
-    if (message.releases == nullptr ||
-        (message.feed != nullptr && !message.feed->IsSettled(message.sequence))) {
-      return false;
-    }
-    const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
-      if (reply.ok()) {
-        Erase(packet_id);
-        return Flush();
-      }
-      completed_.push_back(packet_id);
-      OnSettled();
-    };
-    mqtt_.session().account().api().Send(release_calls_[packet_id],
-                                         {.subject = message.releases->AckSubject(
-                                              message.release_sequence, message.release_delivery),
-                                          .repairs = false},
-                                         on_reply);
-    return true;
-  });
 }
 
 void MqttSender::Erase(uint16_t packet_id) {
@@ -393,6 +288,7 @@ void MqttSender::Export(handover::Writer& out) const {
       out.Number(message.delivery);
       out.Number(message.qos);
       out.Enum(message.stage);
+      out.Flag(message.has_release);
       write_feed(message.releases);
       out.Number(message.release_sequence);
       out.Number(message.release_delivery);
@@ -423,6 +319,7 @@ void MqttSender::Import(handover::Reader& in,
                               .delivery = one.Number(),
                               .qos = static_cast<uint8_t>(one.Number(2)),
                               .stage = one.Enum(Stage::kCompleted),
+                              .has_release = one.Flag(),
                               .releases = find(one.Text()),
                               .release_sequence = one.Number(),
                               .release_delivery = one.Number()};

@@ -92,6 +92,7 @@ class MqttSender {
     uint64_t delivery = 0;
     uint8_t qos = 2;
     Stage stage = Stage::kSent;
+    bool has_release = false;
     ConsumerFeed* releases = nullptr;  // once that has delivered its release
     uint64_t release_sequence = 0;
     uint64_t release_delivery = 0;

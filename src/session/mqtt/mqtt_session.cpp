@@ -11,6 +11,12 @@
 #include "session/mqtt/publication.h"
 
 namespace martlet::session {
+namespace {
+
+// For the last save, before subscribers get the will anyway.
+constexpr uint64_t kWillWaitMs = 500;
+
+}  // namespace
 
 MqttSession::MqttSession(MqttAccount& account, uint64_t number, MqttClient* client,
                          mqtt::SessionRecord record, bool resumes)
@@ -35,11 +41,11 @@ void MqttSession::Begin(bool is_id_assigned) {
 }
 
 void MqttSession::AwaitPredecessor() {
-  constexpr uint64_t kWaitMs = 1000;
   base::TimerWheel& timers = account_.context().timers;
   const uint64_t waited = timers.now() - since_ms_;
   const std::string subject = PresenceSubject();
-  if (waited < kWaitMs && account_.bus().HasInterest(account_.id(), subject, subject))
+  if (waited < mqtt_limits::kTakeoverMs &&
+      account_.bus().HasInterest(account_.id(), subject, subject))
     return timers.Arm(timer_, 1 + waited / 8);
   account_.bus().Open(presence_, account_.id(), subject);
   Claim();
@@ -59,10 +65,12 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
   // The record of a client that has left must not say for ever that it is connected.
   constexpr uint64_t kLastSaveMs = 3'600'000;
   if (outcome == Outcome::kLost) OnLost();
-  const mqtt::Reason reason = outcome == Outcome::kSaved     ? mqtt::Reason::kSuccess
-                              : outcome == Outcome::kRefused ? mqtt::Reason::kQuotaExceeded
-                                                             : mqtt::Reason::kServerUnavailable;
+  const mqtt::Reason reason = outcome == Outcome::kSaved ? mqtt::Reason::kSuccess
+                              : outcome == Outcome::kRefused || outcome == Outcome::kFull
+                                  ? mqtt::Reason::kQuotaExceeded
+                                  : mqtt::Reason::kServerUnavailable;
   if (stage_ == Stage::kEnded) {
+    if (outcome != Outcome::kNoAnswer) SendWill(true);
     if (outcome == Outcome::kNoAnswer && store_.has_written() &&
         account_.context().timers.now() < since_ms_ + kLastSaveMs) {
       presence_.Close();
@@ -74,12 +82,18 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
   if (stage_ == Stage::kClaiming) {
     // Without JetStream there is nothing to resume.
     const bool needs_nothing = outcome == Outcome::kNoJetStream && record().expiry_s == 0;
-    if (outcome != Outcome::kSaved && !needs_nothing) return client_->OnSessionRefused(reason);
+    // The messages that fill the store may be this session's.
+    const bool may_drain = outcome == Outcome::kFull && store_.is_resumed();
+    if (outcome != Outcome::kSaved && !needs_nothing && !may_drain)
+      return client_->OnSessionRefused(reason);
     stage_ = Stage::kConnected;
     store_.Settle();
-    return client_->OnSessionReady(store_.is_resumed());
+    client_->OnSessionReady(store_.is_resumed());
+    if (may_drain) store_.Continue(mqtt_limits::kRetryMs);
+    return;
   }
-  if (outcome == Outcome::kNoAnswer) {
+  if (outcome == Outcome::kSaved) writes_.ReplaceHeld();
+  if (outcome == Outcome::kNoAnswer || outcome == Outcome::kFull) {
     store_.Continue(mqtt_limits::kRetryMs);
   } else if (!store_.has_written() && !record().will) {
     presence_.Close();
@@ -89,29 +103,42 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
   client_->OnSaved(reason);
 }
 
-void MqttSession::OnWillDue(const mqtt::Will& will) { PublishWill(will, nullptr, writes_); }
+void MqttSession::OnWillDue(const mqtt::Will& will) { PublishWill(will, writes_); }
 
-void MqttSession::OnTakeover() {
+void MqttSession::SendWill(bool stores) {
+  if (will_ && account_.context().timers.now() < will_until_ms_)
+    PublishWill(*will_, writes_, !std::exchange(is_will_delivered_, true), stores);
+  if (stores) will_.reset();
+}
+
+void MqttSession::OnTimer() { stage_ == Stage::kEnded ? SendWill(false) : AwaitPredecessor(); }
+
+void MqttSession::OnTakeover(bool is_late) {
+  if (is_late) record().will.reset();
+  will_until_ms_ = std::min(
+      will_until_ms_, is_late ? 0 : account_.context().timers.now() + mqtt_limits::kTakeoverMs);
   if (client_ != nullptr) client_->OnTakeover();
 }
 
 void MqttSession::OnSavedElsewhere(uint64_t sequence, bool was_announced) {
   if (!store_.IsReplacedBy(sequence, was_announced)) return;
   store_.Abandon();
-  OnTakeover();
+  OnTakeover(was_announced);
+  if (stage_ == Stage::kEnded) SendWill(true);
+  FinishIfStored();
 }
 
 void MqttSession::OnLost() {
   store_.Abandon();
-  record().will.reset();
-  OnTakeover();
+  OnTakeover(true);
+  FinishIfStored();
 }
 
 void MqttSession::End(Ending ending) {
   constexpr int64_t kReturnMs = 60'000;
   mqtt::SessionRecord& own = record();
-  account_.RemoveSession(*this);
   timer_.Disarm();
+  writes_.StopHolding();
   const Stage before = std::exchange(stage_, Stage::kEnded);
   const ClientSession* const client = client_ == nullptr ? nullptr : &client_->client();
   client_ = nullptr;
@@ -126,8 +153,9 @@ void MqttSession::End(Ending ending) {
   const bool may_return = ending == Ending::kForUpgrade && own.will;
   const bool is_delayed =
       own.will && own.will->delay_s > 0 && own.expiry_s > 0 && !store_.is_abandoned();
-  if (own.will && !may_return && !is_delayed)
-    PublishWill(*std::exchange(own.will, std::nullopt), client, writes_);
+  if (!may_return && !is_delayed) will_ = std::exchange(own.will, std::nullopt);
+  if (!store_.has_written() || store_.is_abandoned()) SendWill(true);
+  if (will_) account_.context().timers.Arm(timer_, kWillWaitMs);
   own.disconnected_ms = mqtt_limits::UnixMs() + (may_return ? kReturnMs : 0);
   own.has_ended = own.expiry_s == 0 && !may_return;
   // A clean session that has not been saved may still have to discard an earlier one.
@@ -155,6 +183,9 @@ void MqttSession::Export(handover::Writer& out) const {
   out.Enum(stage_);
   out.Flag(waits_for_store_);
   out.Flag(presence_.is_open());
+  out.Text(EncodeWill(will_));
+  out.Flag(is_will_delivered_);
+  out.Flag(will_until_ms_ != UINT64_MAX);
   store_.Export(out);
   writes_.Export(out);
   const handover::Writer::Group client(out);
@@ -165,6 +196,10 @@ void MqttSession::Import(handover::Reader& in) {
   stage_ = in.Enum(Stage::kEnded);
   waits_for_store_ = in.Flag();
   if (in.Flag()) account_.bus().Open(presence_, account_.id(), PresenceSubject());
+  will_ = mqtt::DecodeWill(in.Text());
+  is_will_delivered_ = in.Flag();
+  if (in.Flag()) will_until_ms_ = 0;
+  if (will_ && stage_ == Stage::kEnded) account_.context().timers.Arm(timer_, kWillWaitMs);
   store_.Import(in);
   writes_.Import(in);
   handover::Reader client = in.Group();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/timer_wheel.h"
@@ -20,6 +21,10 @@ class MqttClient;
 /// For that time it subscribes to a subject of its client id, on which nothing is published. The
 /// next connection with that id, on any server, waits a moment for this interest to end. So the
 /// will of the old one cannot follow the first message of the new one.
+///
+/// A will is published when the last save has shown that no other connection has taken the session
+/// meanwhile, as after a partition. Without a quorum subscribers get it after a moment, and the
+/// streams when they are back.
 ///
 /// Ownership: owned by the MqttService, to which it reports its end.
 /// Thread:    its shard's.
@@ -45,8 +50,9 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   /// The client is gone afterwards.
   void End(Ending ending);
 
-  /// Another connection has come with this client id.
-  void OnTakeover();
+  /// Another connection has come with this client id. If it `is_late`, that no longer waits for
+  /// this one's will.
+  void OnTakeover(bool is_late);
   /// Another server has saved a session with this id. Unless that `was_announced`, this is all that
   /// is heard of its connection.
   void OnSavedElsewhere(uint64_t sequence, bool was_announced);
@@ -60,6 +66,7 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   mqtt::SessionRecord& record() { return store_.record(); }
   const mqtt::SessionRecord& record() const { return store_.record(); }
   StoreQueue& writes() { return writes_; }
+  bool is_lost() const { return will_until_ms_ == 0; }
   bool is_connected() const { return stage_ == Stage::kConnected; }
   /// Whether the state of QoS 2 has to outlast the connection.
   bool is_durable() const { return record().may_hold_messages; }
@@ -75,24 +82,30 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   std::string PresenceSubject() const;
   void AwaitPredecessor();
   void Claim();
+  void SendWill(bool stores);
   void FinishIfStored();
+  void OnTimer();
 
   void OnStored(SessionStore::Outcome outcome) override;
   void OnWillDue(const mqtt::Will& will) override;
   void OnAckDue(StoreQueue::Write& write) override;
   void OnStoreProgress() override;
+  void CheckSession() override { store_.Reload(); }
   Recipient* publisher() override;
 
   MqttAccount& account_;
   const uint64_t number_;
   MqttClient* client_;  // null: it is gone
   Stage stage_ = Stage::kWaiting;
-  bool waits_for_store_;  // with its CONNACK
-  uint64_t since_ms_;     // of the stages kWaiting and kEnded
+  bool waits_for_store_;            // with its CONNACK
+  uint64_t since_ms_;               // of the stages kWaiting and kEnded
+  std::optional<mqtt::Will> will_;  // that waits for the last save
+  bool is_will_delivered_ = false;
+  uint64_t will_until_ms_ = UINT64_MAX;  // then a successor stops waiting for it
   SessionStore store_;
   StoreQueue writes_{account_, this};
   MqttBus::Inbox presence_;
-  base::Timer timer_ = base::Timer::Bind<&MqttSession::AwaitPredecessor>(this);
+  base::Timer timer_ = base::Timer::Bind<&MqttSession::OnTimer>(this);
 };
 
 }  // namespace martlet::session

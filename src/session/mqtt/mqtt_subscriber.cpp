@@ -105,6 +105,10 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
   for (const mqtt::Subscribe::Entry& entry : request.entries) {
     ++context.operation_steps;
     Item& item = request_->items.emplace_back();
+    if (subscribes && request_->items.size() > mqtt_limits::kFiltersInPacket) {
+      item.reason = Reason::kQuotaExceeded;
+      continue;
+    }
     if (!mqtt::FilterToSubject(entry.filter, item.key) ||
         !subject::IsValidFilter(mqtt::SplitFilter(item.key).subject)) {
       item.reason = Reason::kInvalidFilter;
@@ -121,7 +125,7 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
       item.reason = Reason::kNoSubscriptionExisted;
     }
   }
-  if (saves) {
+  if (saves || feeds_.has_unsaved()) {
     mqtt_.session().Save();
   } else {
     request_->step = Request::Step::kCreating;
@@ -202,6 +206,8 @@ void MqttSubscriber::OnSaved(Reason reason) {
   const bool waits = request_ != nullptr && request_->step == Request::Step::kSaving;
   if (waits) request_->step = Request::Step::kCreating;
   if (!IsFailure(reason)) return feeds_.Start();
+  if (!waits && reason == Reason::kQuotaExceeded && feeds_.has_unsaved_filters())
+    mqtt_.Refuse({reason, "the session cannot be stored, so its consumers cannot be created"});
   if (!waits) return;
   if (reason != Reason::kQuotaExceeded) reason = Reason::kUnspecified;
   // Backwards, because a filter may be named twice.

@@ -69,11 +69,13 @@ void PublishWithCopies(Publication message, Recipient* publisher, StoreQueue& wr
   std::string stamped;
   if (sparkplug == mqtt::Sparkplug::kDeath && !message.body.empty())
     message.body = stamped = mqtt::WithSparkplugTimestamp(message.body, mqtt_limits::UnixMs());
-  if (!account.bus().Send(account.id(), message.subject, message.reply, message.headers,
+  if (message.delivers &&
+      !account.bus().Send(account.id(), message.subject, message.reply, message.headers,
                           message.body, publisher) &&
       message.qos == 0 && !message.retain) {
     account.context().stats.unwanted.Add();
   }
+  if (!message.stores) return;
   if (sparkplug == mqtt::Sparkplug::kBirth) PublishCertificate(message, writes);
   StoreCopies(message, writes);
 }
@@ -106,14 +108,15 @@ void StoreCopies(const Publication& message, StoreQueue& writes) {
                           std::string(message.message_id) + "-" + std::to_string(++copies),
                           imported);
         }
-        store(StoreQueue::Kind::kOptional, to, subject, std::move(imported));
+        store(StoreQueue::Kind::kImported, to, subject, std::move(imported));
       });
   if (!message.message_id.empty()) mqtt::AddHeader("Nats-Msg-Id", message.message_id, headers);
-  if (account.streams().allows_ttl()) AddTtl(headers);
+  // One with QoS 2 that has been sent must stay until its exchange is complete.
+  if (account.streams().allows_ttl() && message.qos == 1) AddTtl(headers);
   store(StoreQueue::Kind::kRequired, account.id(), message.subject, std::move(headers));
 }
 
-void PublishWill(const mqtt::Will& will, const ClientSession* client, StoreQueue& writes) {
+void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers, bool stores) {
   MqttAccount& account = writes.account();
   // It may come from a record.
   if (!subject::IsValidLiteral(will.subject) || mqtt::IsServerSubject(will.subject) ||
@@ -124,14 +127,15 @@ void PublishWill(const mqtt::Will& will, const ClientSession* client, StoreQueue
   mqtt::MakeHeaders({.qos = will.qos, .retain = will.retain}, will.properties,
                     mqtt_limits::UnixMs(), headers);
   const std::string id = will.qos == 2 ? account.service().NewMessageId() : std::string();
-  account.context().stats.mqtt_wills.Add();
+  if (delivers) account.context().stats.mqtt_wills.Add();
   PublishWithCopies({.subject = will.subject,
                      .headers = headers,
                      .body = will.payload,
                      .qos = will.qos,
                      .retain = will.retain,
                      .message_id = id,
-                     .client = client},
+                     .delivers = delivers,
+                     .stores = stores},
                     nullptr, writes);
 }
 

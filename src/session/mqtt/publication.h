@@ -21,6 +21,8 @@ struct Publication {
   std::string_view reply = {};
   std::string_view message_id = {};       // keeps a stored copy from being stored twice
   const ClientSession* client = nullptr;  // the publisher; null: the server
+  bool delivers = true;
+  bool stores = true;
 };
 
 /// With what Sparkplug adds. `publisher` is the client, if it can be slowed down.
@@ -30,6 +32,8 @@ void PublishWithCopies(Publication message, Recipient* publisher, StoreQueue& wr
 /// account that the message enters through imports.
 void StoreCopies(const Publication& message, StoreQueue& writes);
 
-void PublishWill(const mqtt::Will& will, const ClientSession* client, StoreQueue& writes);
+/// Unless it `stores`, only subscribers get it; unless it `delivers`, only the streams.
+void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers = true,
+                 bool stores = true);
 
 }  // namespace martlet::session

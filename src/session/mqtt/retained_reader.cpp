@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "mqtt/headers.h"
 #include "mqtt/topic.h"
@@ -16,15 +17,24 @@
 namespace martlet::session {
 
 void RetainedReader::Add(const std::string& key) {
-  Remove(key);
-  if (!mqtt::SplitFilter(key).parent.empty()) queries_.push_back({key, true});
-  queries_.push_back({key, false});
+  Push({key, !mqtt::SplitFilter(key).parent.empty()});
+}
+
+void RetainedReader::Push(Query query) {
+  Remove(query.key);
+  const auto added = queries_.insert(queries_.end(), std::move(query));
+  by_key_.emplace(added->key, added);
   mqtt_.WatchSubjects(true);
 }
 
 void RetainedReader::Remove(std::string_view key) {
-  if (!queries_.empty() && queries_.front().key == key) call_.reset();
-  queries_.remove_if([&](const Query& query) { return query.key == key; });
+  const auto found = by_key_.find(key);
+  if (found == by_key_.end()) return;
+  const auto query = found->second;
+  if (query == queries_.begin()) call_.reset();
+  by_key_.erase(found);
+  queries_.erase(query);
+  if (by_key_.empty()) by_key_.rehash(0);
 }
 
 void RetainedReader::Continue(uint64_t delay_ms) {
@@ -59,7 +69,9 @@ void RetainedReader::OnReply(const mqtt::ApiReply& reply) {
   if (has_failed || reply.status == 404 || query.left == 0U ||
       (reply.status == 204 && found.pending.value_or(0) == 0)) {
     call_.reset();
-    queries_.pop_front();
+    query.next_sequence = 1;
+    query.left.reset();
+    if (!std::exchange(query.is_for_parent, false)) Remove(query.key);
   }
   Continue(reply.is_temporary ? mqtt_limits::kRetryMs : 0);
   if (!is_reading()) on_pause_();
@@ -78,7 +90,10 @@ void RetainedReader::Offer(const Query& query, std::string_view subject,
     return;
   }
   mqtt::FilterOptions options = filter->second;
-  options.qos = std::min(options.qos, mqtt::QosOfFlags(flags));
+  // It is never repeated, so a client that kept its identifier over a reconnect would drop the
+  // next.
+  const uint8_t qos_max = mqtt_.session().is_durable() ? 1 : 2;
+  options.qos = std::min({options.qos, mqtt::QosOfFlags(flags), qos_max});
   sender_.Take(
       {.options = options, .subject = subject, .headers = reply.headers, .body = reply.body});
 }
@@ -108,8 +123,7 @@ void RetainedReader::Export(handover::Writer& out) const {
 void RetainedReader::Import(handover::Reader& in) {
   for (handover::Reader all = in.Group(); all.more();) {
     handover::Reader one = all.Group();
-    queries_.push_back({std::string(one.Text()), one.Flag(), one.Number()});
-    mqtt_.WatchSubjects(true);
+    Push({std::string(one.Text()), one.Flag(), one.Number()});
   }
 }
 

@@ -8,6 +8,9 @@
 #include <string>
 #include <string_view>
 
+#include <absl/container/flat_hash_map.h>
+
+#include "base/hash.h"
 #include "handover/fields.h"
 #include "mqtt/packet.h"
 #include "session/mqtt/api_client.h"
@@ -21,7 +24,7 @@ class MqttSender;
 /// an index of retained topics, and a message that was acknowledged is found on all of them.
 ///
 /// Thread: its shard's.
-/// Bound:  one query for each of the client's subscriptions.
+/// Bound:  one query for each of the client's filters.
 class RetainedReader {
  public:
   /// `on_pause` is called when it has finished, or waits for the sender.
@@ -40,12 +43,13 @@ class RetainedReader {
  private:
   struct Query {
     std::string key;
-    bool is_for_parent = false;
+    bool is_for_parent = false;  // that comes first, where there is one
     uint64_t next_sequence = 1;
     /// Of those that were there at first; later ones reach the subscription anyway.
     std::optional<uint64_t> left = {};
   };
 
+  void Push(Query query);
   void OnReply(const mqtt::ApiReply& reply);
   void Offer(const Query& query, std::string_view subject, const mqtt::ApiReply& reply);
   bool MayStillPublish(std::string_view headers, std::string_view subject) const;
@@ -54,6 +58,7 @@ class RetainedReader {
   MqttSender& sender_;
   const std::function<void()> on_pause_;
   std::list<Query> queries_;
+  absl::flat_hash_map<std::string_view, std::list<Query>::iterator, base::TextHash> by_key_;
   ApiClient::Pending call_;
 };
 

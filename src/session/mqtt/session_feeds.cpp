@@ -95,6 +95,7 @@ bool SessionFeeds::RemoveAll(const std::string& key) {
     std::erase(awaiting_room_, feed);
   }
   mqtt::SessionRecord& own = record();
+  if (!mqtt::SplitFilter(key).group.empty()) own.LeaveShared(key);
   const std::string parent = std::string(mqtt::SplitFilter(key).parent).append(mqtt::kParentSuffix);
   for (const std::string* name : {&key, &parent}) {
     if (const auto consumer = own.consumers.extract(*name))
@@ -109,8 +110,7 @@ bool SessionFeeds::RemoveAll(const std::string& key) {
 std::string SessionFeeds::NewConsumerName() const {
   std::bitset<mqtt::kConsumerRanges> used;
   for (const auto& [key, feed] : feeds_) {
-    const auto filter = record().filters.find(key);
-    if (filter != record().filters.end() && filter->second.qos == 2) used.set(feed->id_range());
+    if (feed->qos() == 2) used.set(feed->id_range());
   }
   for (;;) {
     std::string name = mqtt_.hash() + "_" + auth::NewNuid();
@@ -176,6 +176,11 @@ void SessionFeeds::OnProgress() {
 
 void SessionFeeds::OnFailed(const ConsumerFeed& feed, const mqtt::ApiReply& reply) {
   host_.OnFeedFailed(std::string(feed.key()), reply);
+}
+
+bool SessionFeeds::has_unsaved_filters() const {
+  return std::any_of(unstarted_.begin() + static_cast<ptrdiff_t>(startable_), unstarted_.end(),
+                     [](const ConsumerFeed* feed) { return !feed->has_releases(); });
 }
 
 bool SessionFeeds::IsReady(std::string_view key) const {

@@ -51,6 +51,9 @@ class SessionFeeds {
   bool Update(const std::string& key);
   /// REQUIRES: the record is stored.
   void Start();
+  /// Whether feeds wait for the record to be stored; and whether one of them has a filter.
+  bool has_unsaved() const { return unstarted_.size() > startable_; }
+  bool has_unsaved_filters() const;
   /// Whether all that the filter needs exists.
   bool IsReady(std::string_view key) const;
   void OnRoom();

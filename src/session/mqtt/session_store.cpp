@@ -84,6 +84,10 @@ void SessionStore::Continue(uint64_t delay_ms) {
                 });
   }
   ApiRequest request = SaveRequest(account_, hash_, record_, sequence_);
+  const int64_t bytes_max = account_.context().options->max_payload_bytes;
+  if (bytes_max > 0 &&
+      request.headers.size() + request.body.size() > static_cast<size_t>(bytes_max))
+    return Fail({.error = mqtt::ApiError::kUnreadable, .description = "it exceeds max_payload"});
   if (!is_claimed_) request.announces = hash_;
   is_changed_ = false;
   is_writing_ = has_written_ = true;
@@ -109,7 +113,12 @@ void SessionStore::OnLoaded(const mqtt::ApiReply& reply) {
 
   const bool is_same_connection = before && before->connection == record_.connection;
   const bool is_later = before && before->connected_ms > record_.connected_ms;
-  if (is_same_connection ? before->is_swept : is_claimed_ || (is_settled_ && is_later)) {
+  if (is_settled_ && stored && stored->sequence == sequence_) {
+    is_loaded_ = true;
+    return Continue();
+  }
+  if (is_same_connection ? before->is_swept
+                         : is_claimed_ || (is_settled_ && (is_later || is_resumed_))) {
     Abandon();
     return host_.OnStored(Outcome::kLost);
   }
@@ -134,6 +143,7 @@ void SessionStore::TakeOver(std::optional<mqtt::SessionRecord> before) {
     record_.consumers = std::move(kept.consumers);
     record_.releases = std::move(kept.releases);
     record_.obsolete = std::move(kept.obsolete);
+    record_.left_shared = std::move(kept.left_shared);
     record_.may_hold_messages = is_resumed_ || record_.expiry_s != 0;
   }
   needs_purge_ = before && !is_resumed_ && before->may_hold_messages;
@@ -142,6 +152,7 @@ void SessionStore::TakeOver(std::optional<mqtt::SessionRecord> before) {
   is_changed_ |= !before->has_ended;
   if (!is_resumed_) {
     for (std::string& name : before->ConsumerNames()) record_.obsolete.push_back(std::move(name));
+    for (const std::string& key : before->SharedFilters()) record_.LeaveShared(key);
   }
   // The will of a connected client is its own server's to send. If that is gone, the device is
   // back before anybody has missed it.
@@ -154,7 +165,7 @@ void SessionStore::OnWritten(const mqtt::ApiReply& reply) {
   is_writing_ = false;
   if (!reply.ok() || reply.sequence == 0) {
     is_changed_ = true;
-    if (!reply.is_conflict()) return Fail(reply);
+    if (!reply.is_conflict()) return Fail(reply, Outcome::kFull);
     is_loaded_ = false;
     if (++conflicts_ <= kConflictsMax) return Continue(conflicts_ > 1 ? 5U << conflicts_ : 0);
     conflicts_ = 0;
@@ -186,11 +197,11 @@ void SessionStore::DeleteObsolete() {
                       });
 }
 
-void SessionStore::Fail(const mqtt::ApiReply& reply) {
+void SessionStore::Fail(const mqtt::ApiReply& reply, Outcome lasting) {
   if (reply.lacks_jetstream()) return host_.OnStored(Outcome::kNoJetStream);
   account_.LogRarely("Unable to store the MQTT session of " + base::GoQuote(record_.client_id) +
                      " for account " + base::GoQuote(account_.name()) + ": " + reply.description);
-  host_.OnStored(reply.is_temporary ? Outcome::kNoAnswer : Outcome::kRefused);
+  host_.OnStored(reply.is_temporary ? Outcome::kNoAnswer : lasting);
 }
 
 // A save that is under way is repeated. If it has arrived, that is a conflict with itself.
@@ -202,10 +213,7 @@ void SessionStore::Export(handover::Writer& out) const {
                           is_changed_ || is_writing_, is_settled_, is_abandoned_, needs_purge_}) {
     out.Flag(flag);
   }
-  mqtt::SessionRecord before;
-  before.client_id = record_.client_id;
-  before.will = due_will_;
-  out.Text(due_will_ ? mqtt::Encode(before) : std::string());
+  out.Text(EncodeWill(due_will_));
 }
 
 void SessionStore::Import(handover::Reader& in) {
@@ -216,9 +224,7 @@ void SessionStore::Import(handover::Reader& in) {
                      &is_changed_, &is_settled_, &is_abandoned_, &needs_purge_}) {
     *flag = fields.Flag();
   }
-  const std::string_view text = fields.Text();
-  if (text.empty()) return;
-  if (auto before = mqtt::DecodeSessionRecord(text)) due_will_ = std::move(before->will);
+  due_will_ = mqtt::DecodeWill(fields.Text());
 }
 
 }  // namespace martlet::session

@@ -25,9 +25,10 @@ class SessionStore {
  public:
   enum class Outcome : uint8_t {
     kSaved,        // or nothing had to be
-    kNoAnswer,     // Continue() tries again
     kNoJetStream,  // in this account
-    kRefused,      // by a limit, or because another client id has the same hash
+    kNoAnswer,     // Continue() tries again
+    kFull,         // the stream has refused the record; the same
+    kRefused,      // it is too large, or another client id has the same hash
     kLost,         // another connection has the session now
   };
 
@@ -47,13 +48,21 @@ class SessionStore {
   void Continue(uint64_t delay_ms = 0);
   /// The record has changed.
   void Save();
+  /// Makes sure that the stream still has this connection's record.
+  void Reload() {
+    is_loaded_ = false;
+    Continue();
+  }
   void MarkChanged() { is_changed_ = true; }
   /// For a clean session that ends unsaved: it is saved only to replace another one.
   void SaveOnlyToDiscard();
   /// No record can exist, because the server has chosen the client id.
   void SkipLoad() { is_loaded_ = true; }
   /// The client has had its CONNACK, or is gone: it no longer displaces a later connection.
-  void Settle() { is_settled_ = true; }
+  void Settle() {
+    is_settled_ = true;
+    resumes_ = is_resumed_;
+  }
   /// It does nothing more.
   void Abandon();
 
@@ -79,7 +88,7 @@ class SessionStore {
   void TakeOver(std::optional<mqtt::SessionRecord> before);
   void OnWritten(const mqtt::ApiReply& reply);
   void DeleteObsolete();
-  void Fail(const mqtt::ApiReply& reply);
+  void Fail(const mqtt::ApiReply& reply, Outcome lasting = Outcome::kRefused);
 
   MqttAccount& account_;
   Host& host_;

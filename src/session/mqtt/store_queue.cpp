@@ -25,11 +25,8 @@ uint64_t StoreTimeoutMs(const Options& options) {
 }
 
 bool IsStored(const StoreQueue::Write& write, const mqtt::ApiReply& reply) {
-  if (write.kind == StoreQueue::Kind::kHold && reply.error == mqtt::ApiError::kStoreFailed)
-    return reply.description.find("per subject") != std::string::npos;
-  if (write.kind == StoreQueue::Kind::kDelete)
-    return reply.ok() || reply.description.find("found") != std::string::npos;
-  return reply.ok();
+  return reply.ok() || (write.kind == StoreQueue::Kind::kDelete &&
+                        reply.description.find("found") != std::string::npos);
 }
 
 }  // namespace
@@ -47,8 +44,9 @@ void StoreQueue::Add(Write write) {
   if (empty()) progress_ms_ = context.timers.now();
   if (!timer_.armed()) context.timers.Arm(timer_, StoreTimeoutMs(*context.options));
   bytes_ += BytesOf(write);
+  write.number = first_ + writes_.size();
   writes_.push_back(std::move(write));
-  if (!is_blocked_ && writes_.back().kind != Kind::kDelete) Transmit(writes_.size() - 1);
+  if (!is_blocked_ && writes_.back().kind != Kind::kDelete) Transmit(writes_.back());
 }
 
 void StoreQueue::AckAfterWrites(const mqtt::Ack& ack) {
@@ -60,25 +58,31 @@ void StoreQueue::AckAfterWrites(const mqtt::Ack& ack) {
   Advance();
 }
 
-void StoreQueue::Transmit(size_t index) {
-  Write& write = writes_[index];
+void StoreQueue::Transmit(Write& write) {
   const bool is_own = write.account == account_.id();
   MqttAccount& account = is_own ? account_ : account_.service().AccountOf(write.account);
   if (is_own && account.streams().Require() != StreamSetup::State::kReady) return Block();
 
   std::string& reply = account_.service().scratch().reply;
   reply.assign(account.reply_prefix()).append("W");
-  for (const uint64_t number : {number_, first_ + index}) {
+  for (const uint64_t number : {number_, write.number}) {
     std::array<char, 21> digits = {'.'};
     reply.append(digits.data(), std::to_chars(digits.data() + 1, digits.end(), number).ptr);
   }
   write.is_sent = true;
-  Recipient* const publisher =
-      host_ == nullptr || write.kind == Kind::kDelete ? nullptr : host_->publisher();
-  if (account_.bus().Send(write.account, write.subject, reply, write.headers, write.body,
-                          publisher))
-    return;
-  if (is_own) account.streams().Recheck();
+  bool is_taken = false;
+  if (write.replacing == Replacing::kPurging) {
+    is_taken =
+        account.bus().Send(write.account, account.ApiSubject("STREAM.PURGE", mqtt::kHeldStream),
+                           reply, {}, mqtt::PurgeBody(write.subject));
+  } else {
+    Recipient* const publisher =
+        host_ == nullptr || write.kind == Kind::kDelete ? nullptr : host_->publisher();
+    is_taken = account.bus().Send(write.account, write.subject, reply, write.headers, write.body,
+                                  publisher);
+  }
+  if (is_taken || write.kind == Kind::kImported) return;
+  account.streams().Recheck();
   Block();
 }
 
@@ -94,7 +98,8 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
   if (write.is_done || !write.is_sent || write.account != from.id()) return;
   const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
   if (from.IsOfOtherDomain(reply)) return;
-  if (reply.is_temporary) return Block();
+  if (reply.is_temporary) return write.kind == Kind::kImported ? void() : Block();
+  if (write.kind == Kind::kHold && OnHoldReply(write, reply)) return;
   if (IsStored(write, reply)) {
     write.is_done = true;
     write.sequence = reply.ok() ? reply.sequence : 0;
@@ -104,9 +109,39 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
   Advance();
 }
 
+// Returns false if the answer decides about the write.
+bool StoreQueue::OnHoldReply(Write& write, const mqtt::ApiReply& reply) {
+  // The conflict may be that of a stream in another domain, and the own one's ack on its way.
+  constexpr uint64_t kOtherAnswerMs = 100;
+  if (reply.error == mqtt::ApiError::kStoreFailed &&
+      reply.description.find("per subject") != std::string::npos) {
+    base::TimerWheel& timers = account_.context().timers;
+    if (write.replacing != Replacing::kNo) return true;
+    write.replacing = Replacing::kConflict;
+    if (timers.Left(timer_) > kOtherAnswerMs) timers.Arm(timer_, kOtherAnswerMs);
+    return true;
+  }
+  if (!reply.ok()) return false;
+  const bool is_purged = reply.sequence == 0;
+  if (write.replacing != Replacing::kPurging) return is_purged;
+  if (is_purged) {
+    write.replacing = Replacing::kStoring;
+    Transmit(write);
+  }
+  return true;
+}
+
+void StoreQueue::ReplaceHeld() {
+  for (Write& write : writes_) {
+    if (write.is_done || write.replacing != Replacing::kChecking) continue;
+    write.replacing = Replacing::kPurging;
+    Transmit(write);
+  }
+}
+
 void StoreQueue::Fail(Write& write, mqtt::Reason reason, std::string_view why) {
   write.is_done = true;
-  if (write.kind != Kind::kOptional) write.failure = reason;
+  if (write.kind != Kind::kOptional && write.kind != Kind::kImported) write.failure = reason;
   account_.context().stats.mqtt_store_failures.Add();
   account_.LogRarely("Unable to store an MQTT message on " + base::GoQuote(write.subject) +
                      " for account " + base::GoQuote(account_.name()) + ": " + std::string(why));
@@ -120,7 +155,7 @@ void StoreQueue::Advance() {
     if (!write.is_done) {
       // The held message is the only copy unless the writes before have succeeded.
       write.is_done = failure_ != mqtt::Reason::kSuccess;
-      if (!write.is_done) Transmit(settled_);
+      if (!write.is_done) Transmit(write);
     }
     if (write.ack.packet_id != 0) write.failure = std::exchange(failure_, mqtt::Reason::kSuccess);
   }
@@ -143,18 +178,31 @@ void StoreQueue::Advance() {
 void StoreQueue::Retry() {
   is_blocked_ = false;
   retried_ms_ = account_.context().timers.now();
-  absl::flat_hash_set<std::string_view, base::TextHash> repeated;
+  absl::flat_hash_set<std::pair<AccountId, std::string_view>> repeated;
   for (size_t i = 0; i < writes_.size() && !is_blocked_; ++i) {
     Write& write = writes_[i];
-    const bool is_copy = write.kind == Kind::kRequired || write.kind == Kind::kOptional;
-    if (write.is_done ? !is_copy || !repeated.contains(write.subject)
+    const bool is_copy = write.kind != Kind::kHold && write.kind != Kind::kDelete;
+    const std::pair<AccountId, std::string_view> key(write.account, write.subject);
+    if (write.is_done ? !is_copy || !repeated.contains(key)
                       : write.kind == Kind::kDelete && i >= settled_) {
       continue;
     }
-    if (is_copy) repeated.insert(write.subject);
+    if (is_copy) repeated.insert(key);
     if (write.is_sent) account_.context().stats.mqtt_store_retries.Add();
     write.is_done = false;
-    Transmit(i);
+    write.replacing = Replacing::kNo;
+    Transmit(write);
+  }
+}
+
+void StoreQueue::GiveUp(bool only_imported) {
+  const StreamSetup& streams = account_.streams();
+  const bool has_failed = streams.state() == StreamSetup::State::kFailed;
+  for (Write& write : writes_) {
+    if (write.is_done || (only_imported && write.kind != Kind::kImported)) continue;
+    if (write.kind == Kind::kImported) account_.service().importers().OnSilent(write.account);
+    Fail(write, has_failed ? mqtt::Reason::kUnspecified : mqtt::Reason::kServerUnavailable,
+         has_failed ? streams.failure().description : "JetStream has not answered in time");
   }
 }
 
@@ -162,25 +210,28 @@ void StoreQueue::OnTimer() {
   ShardContext& context = account_.context();
   const uint64_t now = context.timers.now();
   const uint64_t timeout_ms = StoreTimeoutMs(*context.options);
+  const bool is_late = account_.streams().state() == StreamSetup::State::kFailed ||
+                       now >= progress_ms_ + mqtt_limits::ApiDeadlineMs(*context.options);
+  if (is_late || now >= progress_ms_ + mqtt_limits::ApiTimeoutMs(*context.options))
+    GiveUp(!is_late);
+  bool has_conflict = false;
+  for (Write& write : writes_) {
+    if (write.kind == Kind::kHold && !holds_) write.is_done = true;
+    if (write.is_done || write.replacing != Replacing::kConflict) continue;
+    write.replacing = Replacing::kChecking;
+    has_conflict = true;
+  }
+  Advance();
   if (empty()) {
     is_blocked_ = false;
     return;
   }
-  const bool has_failed = account_.streams().state() == StreamSetup::State::kFailed;
-  if (has_failed || now >= progress_ms_ + mqtt_limits::ApiDeadlineMs(*context.options)) {
-    const std::string why = has_failed ? account_.streams().failure().description
-                                       : "JetStream has not answered in time";
-    for (Write& write : writes_) {
-      if (!write.is_done)
-        Fail(write, has_failed ? mqtt::Reason::kUnspecified : mqtt::Reason::kServerUnavailable,
-             why);
-    }
-    is_blocked_ = false;
-    return Advance();
-  }
   if (is_blocked_ || now >= std::max(progress_ms_, retried_ms_) + timeout_ms) Retry();
   if (!is_blocked_)
     context.timers.Arm(timer_, std::max(progress_ms_, retried_ms_) + timeout_ms - now);
+  if (host_ == nullptr) return;
+  if (has_conflict) host_->CheckSession();
+  host_->OnStoreProgress();
 }
 
 void StoreQueue::Export(handover::Writer& out) const {
@@ -190,6 +241,7 @@ void StoreQueue::Export(handover::Writer& out) const {
   out.Number(settled_);
   out.Enum(failure_);
   out.Flag(is_blocked_);
+  out.Flag(holds_);
   const handover::Writer::Group all(out);
   for (const Write& write : writes_) {
     const handover::Writer::Group one(out);
@@ -216,6 +268,7 @@ void StoreQueue::Import(handover::Reader& in) {
   const uint64_t settled = fields.Number();
   failure_ = fields.Enum(kLastReason);
   is_blocked_ = fields.Flag();
+  holds_ = fields.Flag();
   for (handover::Reader all = fields.Group(); all.more();) {
     handover::Reader one = all.Group();
     Write write = {
@@ -228,7 +281,8 @@ void StoreQueue::Import(handover::Reader& in) {
         .is_sent = one.Flag(),
         .is_done = one.Flag(),
         .failure = one.Enum(kLastReason),
-        .sequence = one.Number()};
+        .sequence = one.Number(),
+        .number = first_ + writes_.size()};
     if (!write.is_done && (write.subject.empty() || !handover::IsWord(write.subject)))
       return one.Fail("an MQTT write has an invalid subject");
     bytes_ += BytesOf(write);

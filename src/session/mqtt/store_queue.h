@@ -10,6 +10,7 @@
 #include "base/timer_wheel.h"
 #include "handover/fields.h"
 #include "mqtt/decode.h"
+#include "mqtt/stream_api.h"
 #include "session/mqtt/mqtt_bus.h"
 
 namespace martlet::session {
@@ -27,9 +28,14 @@ class StoreQueue {
     kNothing,   // only an ack
     kRequired,  // its failure fails the next ack
     kOptional,  // its failure is only counted
-    kHold,      // a message with QoS 2 until its PUBREL; it may be there already
+    kImported,  // the same in another account, which delays acks only briefly
+    kHold,      // a message with QoS 2 until its PUBREL
     kDelete,    // of such a message, once all earlier writes are stored
   };
+  /// A held message that is there already is replaced. It may be this one, or an earlier one with
+  /// its packet identifier, which a server that was cut off has stored late. That server must not
+  /// replace any, so the session is checked first.
+  enum class Replacing : uint8_t { kNo, kConflict, kChecking, kPurging, kStoring };
   struct Write {
     Kind kind = Kind::kNothing;
     AccountId account = subject::kGlobalAccount;
@@ -41,14 +47,18 @@ class StoreQueue {
     bool is_done = false;
     mqtt::Reason failure = mqtt::Reason::kSuccess;
     uint64_t sequence = 0;  // in its stream; 0: not known
+    uint64_t number = 0;    // in the queue
+    Replacing replacing = Replacing::kNo;
   };
 
   class Host {
    public:
     /// The ack of this write is due. Its reason tells whether all was stored.
     virtual void OnAckDue(Write& write) = 0;
-    /// Writes have left the queue.
+    /// Writes have left the queue, or none has for a while.
     virtual void OnStoreProgress() = 0;
+    /// Leads to ReplaceHeld(), if the stored session is still this one.
+    virtual void CheckSession() = 0;
     /// Whom streams and routes may slow down. Null: nobody.
     virtual Recipient* publisher() = 0;
 
@@ -68,6 +78,10 @@ class StoreQueue {
   /// Sends all that is not stored yet.
   void Retry();
 
+  void ReplaceHeld();
+  /// The client is gone. It repeats what had no PUBREC, so that must not be held behind its back.
+  void StopHolding() { holds_ = false; }
+
   MqttAccount& account() const { return account_; }
   bool empty() const { return writes_.empty(); }
   bool is_full() const { return writes_.size() >= kWritesMax || bytes_ >= kBytesMax; }
@@ -83,8 +97,10 @@ class StoreQueue {
   static constexpr size_t kWritesMax = 1024;
   static constexpr size_t kBytesMax = size_t{8} << 20;
 
-  void Transmit(size_t index);
+  void Transmit(Write& write);
   void Block();
+  bool OnHoldReply(Write& write, const mqtt::ApiReply& reply);
+  void GiveUp(bool only_imported);
   void Fail(Write& write, mqtt::Reason reason, std::string_view why);
   void Advance();
   void OnTimer();
@@ -98,6 +114,7 @@ class StoreQueue {
   size_t bytes_ = 0;
   mqtt::Reason failure_ = mqtt::Reason::kSuccess;  // of a settled write whose ack is not settled
   bool is_blocked_ = false;  // one was refused, and later ones must not overtake it
+  bool holds_ = true;
   unsigned refusals_ = 0;
   uint64_t progress_ms_ = 0;
   uint64_t retried_ms_ = 0;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 
-#include "mqtt/topic.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -16,6 +15,7 @@ namespace {
 
 constexpr uint64_t kSweepTickMs = 1000;
 constexpr size_t kSweepJobsMax = 64;
+constexpr uint64_t kPingIntervalMs = 3000;
 // A server that restarts, or whose route is made anew, is back sooner.
 constexpr unsigned kMissesUntilGone = 8;
 
@@ -59,7 +59,7 @@ class Sweeper::Job {
     sequence_ = reply.sequence;
     account_.WakeSweepers();
     if (has_expired_) account_.context().stats.mqtt_sessions_expired.Add();
-    if (plan_.will) PublishWill(*plan_.will, nullptr, account_.own_writes());
+    if (plan_.will) PublishWill(*plan_.will, account_.own_writes());
     Purge();
   }
 
@@ -123,7 +123,16 @@ class Sweeper::Job {
   ApiClient::Pending call_;
 };
 
-Sweeper::Sweeper(MqttAccount& account) : account_(account) { Read(); }
+Sweeper::Sweeper(MqttAccount& account) : account_(account) {
+  account.bus().Open(
+      pongs_, account.id(), account.reply_prefix() + "PONG.*", [this](const BusMessage& pong) {
+        const auto origin = origins_.find(pong.subject.substr(pong.subject.rfind('.') + 1));
+        if (origin == origins_.end()) return;
+        origin->second.pings = origin->second.missed = 0;
+        origin->second.ping_ms = account_.context().timers.now() + kPingIntervalMs;
+      });
+  Read();
+}
 Sweeper::~Sweeper() = default;
 
 void Sweeper::Read() {
@@ -178,6 +187,21 @@ void Sweeper::OnReadAll() {
   }
 }
 
+// A member that has lost its power keeps its routes, and so its interest, for minutes. Links to
+// leaf nodes may be slow or metered, so those are left to their own pings.
+void Sweeper::PingOrigins() {
+  const uint64_t now = account_.context().timers.now();
+  for (auto& [name, origin] : origins_) {
+    if (!origin.answers_pings || now < origin.ping_ms) continue;
+    const std::string prefix = std::string(mqtt::kReplyPrefix) + name + ".";
+    const std::string subject = prefix + "PING." + account_.service().origin();
+    const bool is_member = account_.bus().HasRoutedInterest(account_.id(), subject, prefix);
+    origin.pings = is_member ? origin.pings + 1 : 0;
+    origin.ping_ms = now + (is_member ? kSweepTickMs : kPingIntervalMs);
+    if (is_member) account_.bus().Send(account_.id(), subject, {}, {}, {});
+  }
+}
+
 // A leaf node may not be told of the interest of others. It knows its own earlier processes,
 // though.
 bool Sweeper::MayJudge(std::string_view origin) const {
@@ -188,6 +212,8 @@ bool Sweeper::MayJudge(std::string_view origin) const {
 
 bool Sweeper::IsAbsent(std::string_view origin) const {
   if (account_.service().IsOwn(origin) || !MayJudge(origin)) return false;
+  const auto known = origins_.find(origin);
+  if (known != origins_.end() && known->second.pings > 1) return true;
   const std::string prefix = std::string(mqtt::kReplyPrefix).append(origin).append(".");
   return !account_.bus().HasInterest(account_.id(), prefix + "R", prefix);
 }
@@ -219,16 +245,17 @@ void Sweeper::Index(const std::string& hash, uint64_t sequence, const mqtt::Sess
   if (record->disconnected_ms == 0) {
     entry.origin = &*origins_.try_emplace(record->origin).first;
     ++entry.origin->second.clients;
+    entry.origin->second.answers_pings = !record->connection.empty();
     if (is_own) entry.connection = record->connection;
     if (IsGone(record->origin)) due_ms = mqtt_limits::UnixMs();
   } else if (!is_own && due_ms != mqtt::Deadlines::kNone) {
     due_ms += 1000 + static_cast<int64_t>(base::HashBytes(service.origin(), 0) % 1000);
   }
-  for (const auto& [key, options] : record->filters) {
-    if (options.qos == 0 || mqtt::SplitFilter(key).group.empty()) continue;
+  for (const std::string& key : record->SharedFilters()) {
+    const auto filter = record->filters.find(key);
     std::string name = SharedConsumerName(key);
     Shared& shared = shared_[name];
-    if (!record->has_ended) {
+    if (!record->has_ended && filter != record->filters.end() && filter->second.qos > 0) {
       ++shared.members;
       shared.deletion.reset();
       unused_shared_.erase(name);
@@ -290,6 +317,7 @@ void Sweeper::OnTimer() {
     Schedule(hash, entries_[hash], is_running ? now_ms + 100 : mqtt::Deadlines::kNone);
     if (!is_running) jobs_.emplace(hash, std::make_unique<Job>(*this, hash));
   }
+  PingOrigins();
   const uint64_t since_read_ms = account_.context().timers.now() - read_ms_;
   const auto is_in_doubt = [this](const Origins::value_type& origin) {
     return origin.second.missed > 0 || IsAbsent(origin.first);

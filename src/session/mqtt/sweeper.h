@@ -42,7 +42,10 @@ class Sweeper {
   using ByName = absl::flat_hash_map<std::string, Value, base::TextHash, std::equal_to<>>;
   struct Origin {
     size_t clients = 0;
-    unsigned missed = 0;  // times in a row that the stream was there and the origin was not
+    bool answers_pings = false;  // it is no nats-server
+    uint64_t ping_ms = 0;        // when the next one is due
+    unsigned pings = 0;          // without an answer
+    unsigned missed = 0;         // times in a row that the stream was there and the origin was not
   };
   using Origins = std::map<std::string, Origin, std::less<>>;
   struct Entry {
@@ -65,6 +68,7 @@ class Sweeper {
   void Index(const std::string& hash, uint64_t sequence, const mqtt::SessionRecord* record);
   void Forget(const std::string& hash);
   void Schedule(const std::string& hash, Entry& entry, int64_t due_ms);
+  void PingOrigins();
   bool MayJudge(std::string_view origin) const;
   bool IsAbsent(std::string_view origin) const;
   bool IsGone(std::string_view origin) const;
@@ -85,6 +89,7 @@ class Sweeper {
   std::set<std::string> unused_shared_;
   ByName<std::unique_ptr<Job>> jobs_;
   ApiClient::Pending read_;
+  MqttBus::Inbox pongs_;
   base::Timer timer_ = base::Timer::Bind<&Sweeper::OnTimer>(this);
 };
 

@@ -1,6 +1,6 @@
 # MQTT, with a raw client.
 if is_variable('martlet_server')
-  mqtt_files = ['accounts', 'bad_input', 'logins', 'messages', 'ports', 'sessions', 'upgrades', 'version_5']
+  mqtt_files = ['accounts', 'bad_input', 'leaves', 'logins', 'messages', 'ports', 'sessions', 'upgrades', 'version_5']
   if has_replication
     mqtt_files += 'clusters'
   endif

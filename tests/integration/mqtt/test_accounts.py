@@ -116,3 +116,16 @@ def test_limits_on_subscriptions(broker, device):
     assert own.subscribe_all([(f"t/{i}/#", 0) for i in range(4)]) == [0, 0, 0, 0x97]
     assert device(one, "e", **PERSISTENT[5]).subscribe_all([("t" * 1000, 1), ("t", 1)]) == [0x97, 1]
     wait_for_state(one, "msgs", consumer_count=1)
+
+
+def test_an_importer_without_its_stream_does_not_fail_the_publish(broker, device):
+    one = broker("js_api_timeout: 1s", accounts(A='jetstream: enabled, exports: [{stream: "t"}]',
+                                                B='jetstream: enabled, imports: [{stream: {account: A, subject: "t"}}]'))
+    reader, writer = device(one, "r", **login("b")), device(one, "w", **login("a"))
+    reader.subscribe("t", 1)
+    writer.publish("t", qos=1)
+    reader.message()
+    importer = User(one, "b").subscribe("inbox")
+    importer.publish("$JS.API.STREAM.DELETE.$MQTT_msgs", b"", "inbox")
+    assert b'"success":true' in importer.next().body
+    assert [writer.publish("t", qos=1) for _ in range(50)] == [0] * 50

@@ -3,6 +3,7 @@ import pytest
 
 from mqtt_stage import state
 from mqtt_wire import PUBACK, connect_packet, field, packet, publish_packet, varint
+from store_client import StoreClient
 
 AFTER_CONNECT = {
     "length of five bytes": (b"\x30\xff\xff\xff\xff\x01", 0x81),
@@ -79,3 +80,34 @@ def test_an_account_without_jetstream_has_clean_sessions_with_qos_0(broker, devi
     assert own.message().payload == b"will"
     assert device(one).connect("f", session_expiry=10, **login) == 0x88
     assert "only clean sessions with QoS 0 work" in one.log()
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_the_session_that_fills_the_store_can_empty_it(broker, device, qos):
+    one = broker(top="accounts { A { users: [{user: a, password: a}], jetstream { max_file: 100KB, max_mem: 0 } } }")
+    login = {"user": "a", "password": "a"}
+    absent = device(one, "absent", clean=False, **login)
+    absent.subscribe("t", qos)
+    absent.disconnect()
+    writer, count = device(one, "w", version=5, **login), 0
+    for size in (10_000, 1000, 100, 1):
+        while writer.publish("t", b"." * size, qos) == 0:
+            count += 1
+    assert len(device(one, "absent", clean=False, **login).payloads(count)) == count
+    assert writer.publish("t", b"." * 10_000, qos) == 0
+
+
+def test_each_subscribe_is_answered_while_the_session_cannot_be_stored(broker, device):
+    one = broker()
+    own = device(one, "d", clean=False)
+    own.subscribe("a", 1)
+    with StoreClient(one.port) as client:
+        client.api("STREAM.UPDATE.$MQTT_sess", **client.api("STREAM.INFO.$MQTT_sess")["config"] | {"max_msg_size": 100})
+    assert [own.subscribe(*one) for one in [("b", 2), ("c", 0), ("a", 1)]] == [0x80] * 3
+    own.publish("a", qos=1)
+    assert own.message().topic == "a"
+
+
+def test_a_subscribe_with_very_many_filters(broker, device):
+    own = device(broker(), "d", version=5)
+    assert own.subscribe_all([(f"t/{i}", 0) for i in range(10_002)])[-3:] == [0, 0x97, 0x97]

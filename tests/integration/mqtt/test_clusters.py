@@ -102,19 +102,38 @@ def test_the_wills_of_a_dead_server_are_sent_once(cluster, device):
     assert watcher.message().topic == "wills/end"
 
 
-def test_a_client_whose_session_was_given_up_in_a_partition_is_closed(cluster, device):
-    three = cluster(relayed=True, route_keys=" ping_interval: 300ms\n")
-    cut_off, other, _ = three.members
+def test_a_frozen_server_is_taken_for_dead_and_sends_no_will_when_it_wakes(cluster, device):
+    three = cluster()
+    frozen, other, _ = three.members
     watcher = device(other, "watcher", **APP)
     watcher.subscribe("will")
-    own = device(cut_off, "d", version=5, will=("will", b"gone"), **APP)
+    own = device(frozen, "d", version=5, will=("will", b"gone"), **APP)
     own.subscribe("t", 1)
-    cut_off.signal(signal.SIGSTOP)
+    moving = device(frozen, "moving", clean=False, will=("will", b"stale", 1, True), **APP)
+    frozen.signal(signal.SIGSTOP)
+    moving.close()
+    device(other, "moving", clean=False, **APP)
     assert watcher.message().payload == b"gone"
-    cut_off.signal(signal.SIGCONT)
+    frozen.signal(signal.SIGCONT)
     assert own.closed() == 0x8E
-    device(cut_off, "w", **APP).publish("will", b"end", 1)
+    device(frozen, "w", **APP).publish("will", b"end", 1)
     assert watcher.message().payload == b"end"
+
+
+def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
+    three = cluster("js_api_timeout: 300ms")
+    survivor = three.members[0]
+    watcher = device(survivor, "watcher", **APP)
+    watcher.subscribe("will")
+    own = device(survivor, "d", clean=False, will=("will", b"gone", 1, True), **APP)
+    for member in three.others(survivor):
+        member.kill()
+    own.close()
+    assert watcher.message().payload == b"gone"
+    survivor.wait_for_log("Unable to store the MQTT session")
+    three.revive()
+    wait_for(lambda: three.app.api("STREAM.INFO.$MQTT_rmsgs")["state"]["messages"] == 1, "the retained will")
+    assert watcher.received() == []
 
 
 def kill(three, member):

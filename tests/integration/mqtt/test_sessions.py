@@ -5,7 +5,7 @@ import pytest
 
 from harness import wait_for
 from mqtt_stage import PERSISTENT, config, metric, state, wait_for_state
-from mqtt_wire import PUBCOMP, PUBREC, PUBREL
+from mqtt_wire import PUBCOMP, PUBREC, PUBREL, field, packet, publish_packet
 from store_client import StoreClient
 
 versions = pytest.mark.parametrize("version", [4, 5])
@@ -263,3 +263,39 @@ def test_more_consumers_than_a_stream_has_by_default(broker, device):
     assert own.subscribe_all([(f"t/{i}/#", 1) for i in range(200)]) == [1] * 200
     own.publish("t/199", qos=1)
     assert own.message().topic == "t/199"
+
+
+def test_what_a_client_sent_before_it_closed_is_heard(broker, device):
+    one = broker()
+    watcher = device(one, "watcher")
+    watcher.subscribe("t")
+    for number in range(5):
+        own = device(one, f"d{number}", clean=False, will=("t", b"will"))
+        own.send(packet(0xC0) + packet(0x82, b"\0\1" + field("u") + b"\1") + publish_packet("t", b"last") + packet(0xE0))
+        own.close()
+        assert watcher.message().payload == b"last"
+
+
+def test_a_held_message_is_replaced_by_the_next_with_its_id(broker, device):
+    one = broker()
+    reader, writer = device(one, "r"), device(one, "w", clean=False)
+    reader.subscribe("t", 2)
+    with StoreClient(one.port) as late_server:
+        late_server.put("$MQTT.qos2.in.w.1", "stale", {"Nmqtt-Pub": "24", "Nmqtt-Subject": "t"})
+    writer.expect_ack(PUBREC, writer.send_publish("t", b"new", 2, packet_id=1))
+    writer = device(one, "w", clean=False)
+    writer.send_ack(PUBREL, 1)
+    assert reader.message().payload == b"new"
+
+
+def test_an_exchange_of_qos_2_outlasts_its_filter(broker, device):
+    one = broker("max_ack_pending: 1")
+    reader, writer = device(one, "r", clean=False), device(one, "w")
+    for _ in range(2):
+        reader.subscribe("t", 2)
+        writer.publish("t", qos=2)
+        message = reader.message(ack=False)
+        reader.unsubscribe("t")
+        reader.finish(message)
+        reader.send_ack(PUBREC, message.id)  # which would get another PUBREL if the id were still in use
+        reader.ping()

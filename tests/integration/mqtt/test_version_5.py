@@ -223,3 +223,40 @@ def test_a_shared_subscription_with_qos_loses_nothing(broker, device):
     assert member.message().payload == b"while all are away"
     member.unsubscribe("$share/g/t")
     wait_for(lambda: state(one, "msgs")["consumer_count"] == 0, "the consumer goes with the last session")
+
+
+@pytest.mark.parametrize("leaves", ["unsubscribes", "starts anew"])
+def test_a_short_membership_leaves_no_consumer(broker, device, leaves):
+    one = broker()
+    own = device(one, "d", clean=False)
+    own.subscribe("$share/g/jobs", 1)
+    own.unsubscribe("$share/g/jobs") if leaves == "unsubscribes" else device(one, "d")
+    wait_for_state(one, "msgs", consumer_count=0)
+
+
+def test_a_burst_beyond_the_window_passes_if_its_pubrels_follow(broker, device):
+    own = device(broker(), "d", version=5)
+    ids = [own.send_publish("t", qos=2) for _ in range(3000)]
+    for packet_id in ids:
+        own.send_ack(PUBREL, packet_id)
+    assert not any(own.expect_ack(kind, packet_id) for kind in (PUBREC, PUBCOMP) for packet_id in ids)
+
+
+def test_a_qos_2_message_that_was_sent_does_not_expire(broker, device):
+    one = broker()
+    reader, writer = device(one, "r", **PERSISTENT[5]), device(one, "w", version=5)
+    reader.subscribe("t", 2)
+    writer.publish("t", qos=2, expiry=1, retain=True)
+    sent = reader.message(ack=False)
+    wait_for_state(one, "rmsgs", messages=0)
+    assert device(one, "r", **PERSISTENT[5]).message() == sent._replace(dup=True)
+
+
+@pytest.mark.parametrize("qos", [0, 1])
+def test_a_restricted_device_answers_another_one(broker, device, qos):
+    one = broker(top='authorization { users: [{user: a, password: p}, {user: d, password: p, permissions: '
+                     '{allow_responses: true}}] }')
+    own, other = (device(one, name, version=5, user=name, password="p") for name in "da")
+    own.subscribe("service", qos)
+    other.publish("service", qos=qos, response="back")
+    assert [own.publish(own.message().properties["response"], qos=1), own.publish("back", qos=1)] == [0, 0x87]
