@@ -19,6 +19,7 @@
 #include "session/server_settings.h"
 #include "session/shard_context.h"
 #include "session/system/barriers.h"
+#include "session/system/service.h"
 #include "subject/subject_index.h"
 
 namespace martlet::fuzz {
@@ -28,7 +29,8 @@ class FakeShard;
 /// What a real connection does for its session, without the socket.
 class FakeConnection : public delivery::Transport {
  public:
-  FakeConnection(FakeShard& shard, uint64_t id);
+  FakeConnection(FakeShard& shard, uint64_t id,
+                 session::ListenerId listener = session::ListenerId::kClients);
 
   session::ClientSession& session() { return session_; }
   bool open() const { return open_; }
@@ -96,6 +98,8 @@ class FakeShard {
     context_.timers.Advance(now_ms);
     bool busy = Drain() != 0;
     busy = ResumePaused() || busy;
+    busy = busy || !context_.services_at_work.empty();
+    session::DoServiceWork(context_);
     Publish();
     while (!context_.touched.empty()) {
       busy = true;
@@ -148,8 +152,9 @@ class FakeShard {
   bool draining_ = false;
 };
 
-inline FakeConnection::FakeConnection(FakeShard& shard, uint64_t id)
-    : shard_(shard), session_(shard.context(), *this, id, {"127.0.0.1", 4000}) {
+inline FakeConnection::FakeConnection(FakeShard& shard, uint64_t id, session::ListenerId listener)
+    : shard_(shard), session_(shard.context(), *this, id, {"127.0.0.1", 4000}, listener) {
+  if (session::IsMqtt(listener)) session_.AcceptMqtt(listener);
   session_.Start(false);
 }
 
