@@ -22,6 +22,17 @@ constexpr std::string_view kEscapedType = "Nmqtt-Type";
 constexpr std::string_view kServiceError = "Nats-Service-Error";
 constexpr std::string_view kContentType = "Content-Type";
 
+// Most messages have no other header. Returns -1 if there may be one.
+int OnlyQos(std::string_view block) {
+  constexpr size_t kDigit = kPlainHeaders.find('0', kHeadersBegin.size());
+  if (block.size() != kPlainHeaders.size() || !block.starts_with(kPlainHeaders.substr(0, kDigit)) ||
+      !block.ends_with(kPlainHeaders.substr(kDigit + 1)) || block[kDigit] < '0' ||
+      block[kDigit] > '2') {
+    return -1;
+  }
+  return block[kDigit] - '0';
+}
+
 bool BeginsNoCase(std::string_view name, std::string_view lower) {
   return base::EqualNoCase(name.substr(0, lower.size()), lower);
 }
@@ -175,6 +186,7 @@ std::optional<uint32_t> Marks::SecondsLeft(int64_t now_ms) const {
 }
 
 Marks ReadMarks(std::string_view block) {
+  if (const int qos = OnlyQos(block); qos >= 0) return {.qos = static_cast<uint8_t>(qos)};
   Marks marks;
   ForEachHeader(block, [&](std::string_view name, std::string_view value) {
     if (name == "Nmqtt-Pub") {
@@ -209,6 +221,7 @@ void MakeHeaders(const Marks& marks, std::string_view properties, int64_t now_ms
 }
 
 std::string StoredHeaders(std::string_view live) {
+  if (OnlyQos(live) >= 0) return std::string(live);
   std::string stored;
   stored.reserve(live.size());
   stored = kHeadersBegin;
