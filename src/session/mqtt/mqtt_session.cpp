@@ -117,14 +117,13 @@ void MqttSession::OnTakeover(bool is_late) {
   if (is_late) record().will.reset();
   will_until_ms_ = std::min(
       will_until_ms_, is_late ? 0 : account_.context().timers.now() + mqtt_limits::kTakeoverMs);
-  if (client_ != nullptr) client_->OnTakeover();
+  client_ != nullptr ? client_->OnTakeover() : SendWill(true);
 }
 
 void MqttSession::OnSavedElsewhere(uint64_t sequence, bool was_announced) {
   if (!store_.IsReplacedBy(sequence, was_announced)) return;
   store_.Abandon();
   OnTakeover(was_announced);
-  if (stage_ == Stage::kEnded) SendWill(true);
   FinishIfStored();
 }
 
@@ -154,7 +153,8 @@ void MqttSession::End(Ending ending) {
   const bool is_delayed =
       own.will && own.will->delay_s > 0 && own.expiry_s > 0 && !store_.is_abandoned();
   if (!may_return && !is_delayed) will_ = std::exchange(own.will, std::nullopt);
-  if (!store_.has_written() || store_.is_abandoned()) SendWill(true);
+  const bool is_taken_over = will_until_ms_ != UINT64_MAX;
+  if (is_taken_over || !store_.has_written() || store_.is_abandoned()) SendWill(true);
   if (will_) account_.context().timers.Arm(timer_, kWillWaitMs);
   own.disconnected_ms = mqtt_limits::UnixMs() + (may_return ? kReturnMs : 0);
   own.has_ended = own.expiry_s == 0 && !may_return;

@@ -22,9 +22,9 @@ class MqttClient;
 /// next connection with that id, on any server, waits a moment for this interest to end. So the
 /// will of the old one cannot follow the first message of the new one.
 ///
-/// A will is published when the last save has shown that no other connection has taken the session
-/// meanwhile, as after a partition. Without a quorum subscribers get it after a moment, and the
-/// streams when they are back.
+/// Except at a takeover, a will is published when the last save has shown that no other connection
+/// has taken the session meanwhile, as after a partition. Without a quorum subscribers get it after
+/// a moment, and the streams when they are back.
 ///
 /// Ownership: owned by the MqttService, to which it reports its end.
 /// Thread:    its shard's.

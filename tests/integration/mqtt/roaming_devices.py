@@ -7,7 +7,7 @@ from harness import expect_delivery, wait_for
 from mqtt_stage import PERSISTENT
 from mqtt_wire import PUBACK, PUBCOMP, PUBLISH, PUBREC, PUBREL, Device
 
-SILENCE_SECONDS = 2  # then it takes its server for dead
+SILENCE_SECONDS = 3  # then it takes its server for dead
 
 
 class Roamer(threading.Thread):

@@ -119,8 +119,8 @@ def test_limits_on_subscriptions(broker, device):
 
 
 def test_an_importer_without_its_stream_does_not_fail_the_publish(broker, device):
-    one = broker("js_api_timeout: 1s", accounts(A='jetstream: enabled, exports: [{stream: "t"}]',
-                                                B='jetstream: enabled, imports: [{stream: {account: A, subject: "t"}}]'))
+    one = broker(top=accounts(A='jetstream: enabled, exports: [{stream: "t"}]',
+                              B='jetstream: enabled, imports: [{stream: {account: A, subject: "t"}}]'))
     reader, writer = device(one, "r", **login("b")), device(one, "w", **login("a"))
     reader.subscribe("t", 1)
     writer.publish("t", qos=1)

@@ -36,19 +36,24 @@ def test_a_bad_packet_closes_only_its_connection(broker, device):
     (b"GET / HTTP/1.1\r\n", b""),
     (b"CONNECT {}\r\n", b""),
     (b"\x10" + varint(100_000_000), b""),
-    (b"", b""),
-    (connect_packet("d")[:-1], b""),
     (connect_packet("d", 6), b"\x20\2\0\1"),
     (connect_packet("", clean=False), b"\x20\2\0\2"),
     (connect_packet("a\0b", 5), b"\x20\3\0\x85\0"),
     (connect_packet("d", 5, will=("a/#", b"")), b"\x20\3\0\x90\0"),
 ])
 def test_a_bad_beginning(broker, device, data, answer):
-    own = device(broker("authorization { timeout: 0.3 }"))
+    own = device(broker("authorization { timeout: 100 }"))
     own.send(data)
     assert own.take(len(answer)) == answer
     with pytest.raises((EOFError, ConnectionError)):
         own.take(1)
+
+
+def test_silence_before_the_connect_ends(broker, device):
+    one = broker("authorization { timeout: 0.3 }")
+    silent, unfinished = device(one), device(one)
+    unfinished.send(connect_packet("d", 5)[:-1])
+    assert (silent.closed(), unfinished.closed()) == (None, None)
 
 
 @pytest.mark.parametrize("version", [4, 5])

@@ -125,7 +125,14 @@ def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
     survivor = three.members[0]
     watcher = device(survivor, "watcher", **APP)
     watcher.subscribe("will")
-    own = device(survivor, "d", clean=False, will=("will", b"gone", 1, True), **APP)
+    tries = []
+
+    def connects():  # with that timeout the first streams may not be there in time
+        tries.append(device(survivor))
+        return tries[-1].connect("d", clean=False, will=("will", b"gone", 1, True), **APP) == 0
+
+    wait_for(connects, "a session")
+    own = tries[-1]
     for member in three.others(survivor):
         member.kill()
     own.close()
@@ -172,7 +179,7 @@ def test_qos_1_loses_nothing_and_qos_2_repeats_nothing(cluster, traffic, full, f
 
 
 def test_devices_stay_through_upgrades_of_all_members(cluster, traffic, device):
-    three = cluster()
+    three = cluster("js_api_timeout: 60s")  # so that a slow host causes no retry
     watcher = device(three.members[0], "watcher", **APP)
     watcher.subscribe("will")
     load = traffic(three, roams=False, will=("will", b"gone"))

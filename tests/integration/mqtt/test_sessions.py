@@ -271,7 +271,8 @@ def test_what_a_client_sent_before_it_closed_is_heard(broker, device):
     watcher.subscribe("t")
     for number in range(5):
         own = device(one, f"d{number}", clean=False, will=("t", b"will"))
-        own.send(packet(0xC0) + packet(0x82, b"\0\1" + field("u") + b"\1") + publish_packet("t", b"last") + packet(0xE0))
+        ping, subscribe, disconnect = packet(0xC0), packet(0x82, b"\0\1" + field("u") + b"\1"), packet(0xE0)
+        own.send(ping + subscribe + publish_packet("t", b"last") + disconnect)
         own.close()
         assert watcher.message().payload == b"last"
 

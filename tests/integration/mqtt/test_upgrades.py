@@ -56,8 +56,8 @@ def test_each_exchange_goes_on(broker, device):
     assert watcher.message().payload == b"gone"
 
 
-def test_nothing_is_lost_or_repeated_under_load(broker, device):
-    one = broker()
+def test_nothing_is_lost_or_repeated_under_load(broker):
+    one = broker("js_api_timeout: 60s")  # so that a slow host causes no retry
     port = mqtt_port(one)
     load = Traffic(lambda: [port], roams=False)
     try:

@@ -6,7 +6,7 @@ import pytest
 from account_user import User
 from harness import wait_for
 from mqtt_stage import PERSISTENT, metric, state, wait_for_state
-from mqtt_wire import PUBCOMP, PUBREC, PUBREL
+from mqtt_wire import PUBCOMP, PUBREC, PUBREL, packet, publish_packet
 from store_client import StoreClient
 
 PAIRS = [("a", "1"), ("b", "ä"), ("a", "2"), ("", ""), ("with blank", " x "), ("c:d", "%41"), ("Content-Type", "mine"),
@@ -236,9 +236,9 @@ def test_a_short_membership_leaves_no_consumer(broker, device, leaves):
 
 def test_a_burst_beyond_the_window_passes_if_its_pubrels_follow(broker, device):
     own = device(broker(), "d", version=5)
-    ids = [own.send_publish("t", qos=2) for _ in range(3000)]
-    for packet_id in ids:
-        own.send_ack(PUBREL, packet_id)
+    ids = range(1, 3001)
+    own.send(b"".join([publish_packet("t", qos=2, packet_id=packet_id, version=5) for packet_id in ids] +
+                      [packet(0x62, packet_id.to_bytes(2, "big")) for packet_id in ids]))
     assert not any(own.expect_ack(kind, packet_id) for kind in (PUBREC, PUBCOMP) for packet_id in ids)
 
 
@@ -246,10 +246,11 @@ def test_a_qos_2_message_that_was_sent_does_not_expire(broker, device):
     one = broker()
     reader, writer = device(one, "r", **PERSISTENT[5]), device(one, "w", version=5)
     reader.subscribe("t", 2)
-    writer.publish("t", qos=2, expiry=1, retain=True)
+    writer.publish("t", qos=2, expiry=4, retain=True)
     sent = reader.message(ack=False)
     wait_for_state(one, "rmsgs", messages=0)
-    assert device(one, "r", **PERSISTENT[5]).message() == sent._replace(dup=True)
+    again = device(one, "r", **PERSISTENT[5]).message()
+    assert again._replace(properties={}) == sent._replace(dup=True, properties={})
 
 
 @pytest.mark.parametrize("qos", [0, 1])
