@@ -31,13 +31,6 @@ uint64_t Count(const json::Value& value) {
   return static_cast<uint64_t>(std::max<int64_t>(value.AsInt().value_or(0), 0));
 }
 
-std::optional<uint64_t> ParseCount(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 // Retained messages and sessions are read in batches.
 bool NeedsDirectGet(std::string_view stream) {
   return stream == kSessionStream || stream == kRetainedStream;
@@ -67,6 +60,18 @@ void ReadError(std::string_view object, ApiReply& reply) {
 }
 
 }  // namespace
+
+std::optional<uint64_t> ParseCount(std::string_view text) {
+  uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+void AppendToken(uint64_t number, std::string& subject) {
+  std::array<char, 21> token = {'.'};
+  subject.append(token.data(), std::to_chars(token.data() + 1, token.end(), number).ptr);
+}
 
 std::string HeldSubjectPrefix(std::string_view client_id, std::string_view hash) {
   constexpr size_t kIdBytesMax = 256;

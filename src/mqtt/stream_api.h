@@ -34,6 +34,11 @@ constexpr std::string_view StreamOfConsumer(std::string_view name) {
   return name.starts_with(kReleaseConsumerPrefix) ? kReleaseStream : kMessageStream;
 }
 
+/// A token or a header that is all digits.
+std::optional<uint64_t> ParseCount(std::string_view text);
+/// With the dot in front.
+void AppendToken(uint64_t number, std::string& subject);
+
 /// What a session's subjects in kHeldStream begin with. `hash` is that of the client id.
 std::string HeldSubjectPrefix(std::string_view client_id, std::string_view hash);
 

@@ -1,8 +1,6 @@
 #include "session/mqtt/consumer_feed.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <utility>
 
 #include "mqtt/packet_ids.h"
@@ -214,10 +212,8 @@ std::string ConsumerFeed::AckSubject(uint64_t sequence, uint64_t delivery) const
   std::string subject;
   subject.reserve(ack_prefix_.size() + 48);
   subject.append(ack_prefix_).append("1");
-  for (const uint64_t number : {sequence, delivery}) {
-    std::array<char, 21> digits = {'.'};
-    subject.append(digits.data(), std::to_chars(digits.data() + 1, digits.end(), number).ptr);
-  }
+  mqtt::AppendToken(sequence, subject);
+  mqtt::AppendToken(delivery, subject);
   return subject.append(".0.0");
 }
 

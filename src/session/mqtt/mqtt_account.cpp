@@ -1,7 +1,6 @@
 #include "session/mqtt/mqtt_account.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -23,11 +22,7 @@ struct ReplySubject {
 };
 
 // 0: it is none.
-uint64_t NumberIn(std::string_view token) {
-  uint64_t number = 0;
-  const auto result = std::from_chars(token.data(), token.data() + token.size(), number);
-  return result.ptr == token.data() + token.size() ? number : 0;
-}
+uint64_t NumberIn(std::string_view token) { return mqtt::ParseCount(token).value_or(0); }
 
 }  // namespace
 

@@ -1,6 +1,5 @@
 // The members of MqttSender that store, find and delete the releases of QoS 2.
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "mqtt/headers.h"
@@ -18,13 +17,6 @@ constexpr std::string_view kReleasedMessageHeader = "Nmqtt-Seq";  // {consumer}.
 
 // Both sides of a leaf link store a release, and each may have a session with this client id.
 constexpr std::string_view kSessionHeader = "Nmqtt-Session";
-
-template <class Number>
-Number NumberAtFront(std::string_view text) {
-  Number number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
 
 }  // namespace
 
@@ -72,11 +64,13 @@ void MqttSender::OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at,
   const std::string_view session = mqtt::LastHeader(headers, kSessionHeader);
   if (!session.empty() && session != mqtt_.session().account().SessionSubject(mqtt_.hash()))
     return releases.Ack(at.sequence, at.delivery);
-  const auto packet_id = NumberAtFront<uint16_t>(mqtt::LastHeader(headers, "Nmqtt-PubRel"));
+  const auto packet_id = static_cast<uint16_t>(
+      mqtt::ParseCount(mqtt::LastHeader(headers, "Nmqtt-PubRel")).value_or(0));
   const std::string_view named = mqtt::LastHeader(headers, kReleasedMessageHeader);
   const size_t dot = std::min(named.find('.'), named.size());
   ConsumerFeed* const feed = find(named.substr(0, dot));
-  const auto sequence = NumberAtFront<uint64_t>(named.substr(std::min(dot + 1, named.size())));
+  const uint64_t sequence =
+      mqtt::ParseCount(named.substr(std::min(dot + 1, named.size()))).value_or(0);
 
   auto found = in_flight_.find(packet_id);
   if (found == in_flight_.end() && is_new && packet_id != 0) {

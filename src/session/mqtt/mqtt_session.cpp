@@ -117,7 +117,9 @@ void MqttSession::OnTakeover(bool is_late) {
   if (is_late) record().will.reset();
   will_until_ms_ = std::min(
       will_until_ms_, is_late ? 0 : account_.context().timers.now() + mqtt_limits::kTakeoverMs);
-  client_ != nullptr ? client_->OnTakeover() : SendWill(true);
+  if (client_ != nullptr) return client_->OnTakeover();
+  // Without the subscription the new connection does not wait, and may have published already.
+  presence_.is_open() ? SendWill(true) : will_.reset();
 }
 
 void MqttSession::OnSavedElsewhere(uint64_t sequence, bool was_announced) {

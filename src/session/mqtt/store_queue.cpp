@@ -1,8 +1,6 @@
 #include "session/mqtt/store_queue.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <utility>
 
 #include <absl/container/flat_hash_set.h>
@@ -65,10 +63,8 @@ void StoreQueue::Transmit(Write& write) {
 
   std::string& reply = account_.service().scratch().reply;
   reply.assign(account.reply_prefix()).append("W");
-  for (const uint64_t number : {number_, write.number}) {
-    std::array<char, 21> digits = {'.'};
-    reply.append(digits.data(), std::to_chars(digits.data() + 1, digits.end(), number).ptr);
-  }
+  mqtt::AppendToken(number_, reply);
+  mqtt::AppendToken(write.number, reply);
   write.is_sent = true;
   bool is_taken = false;
   if (write.replacing == Replacing::kPurging) {

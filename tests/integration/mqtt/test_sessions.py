@@ -1,5 +1,6 @@
 """Sessions, takeovers, wills and expiry on one server."""
 import json
+import signal
 
 import pytest
 
@@ -300,3 +301,10 @@ def test_an_exchange_of_qos_2_outlasts_its_filter(broker, device):
         reader.finish(message)
         reader.send_ack(PUBREC, message.id)  # which would get another PUBREL if the id were still in use
         reader.ping()
+
+
+def test_lame_duck_mode_sends_devices_to_another_server(broker, device):
+    one = broker(top="lame_duck_grace_period: 100ms, lame_duck_duration: 30s")
+    own = device(one, "d", version=5)
+    one.signal(signal.SIGUSR2)
+    assert own.closed() == 0x9C

@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from harness import Client, wait_for
+from mqtt_wire import PUBACK, Device
 from store_client import StoreClient
 from stream_crashes import Forgetful
 
@@ -59,3 +60,31 @@ def test_only_the_clients_of_file_streams_wait(disk, server, backend, shards):
         writer.ping()
         assert client.count("F") == count + 1
         wait_for(lambda: "JetStream's disk answers again" in one.log(), one.log)
+
+
+def test_an_mqtt_puback_waits_for_the_disk_and_outlasts_a_power_cut(disk, server, backend):
+    one = server("--io_backend", backend, config=f'jetstream {{ store_dir: "{disk.where}" }}\n'
+                                                 "mqtt { listen: 127.0.0.1:-1, js_api_timeout: 60s }")
+    with Device(one) as absent, Device(one) as writer, Device(one) as live:
+        absent.connect("absent", clean=False)
+        absent.subscribe("t", 1)
+        absent.disconnect()
+        writer.connect("w")
+        with hung(disk):
+            packet_id = writer.send_publish("t", b"waits", 1)
+            wait_for(lambda: "JetStream has waited 1s for its disk" in one.log(), one.log)
+            writer.ping()  # the PUBACK would be in front of its answer
+            live.connect("live")
+            live.subscribe("u")
+            writer.publish("u", b"QoS 0 goes on")
+            assert live.message().payload == b"QoS 0 goes on"
+        writer.expect_ack(PUBACK, packet_id)
+        writer.publish("t", b"last", 1, retain=True)
+        one.kill()
+    disk.cut_power()
+    one.start()
+    with Device(one) as absent:
+        absent.connect("absent", clean=False)
+        assert absent.payloads(2) == [b"waits", b"last"]
+        absent.subscribe("t")
+        assert absent.message()[1:4] == (b"last", 0, True)
