@@ -63,6 +63,10 @@ std::string MqttAccount::SessionSubject(std::string_view hash) const {
   return streams_.session_prefix() + std::string(hash);
 }
 
+std::string MqttAccount::PresenceSubject(std::string_view hash) const {
+  return "$MQTT.live." + domain_token_ + std::string(hash);
+}
+
 bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {
   if (reply.sequence == 0) return false;
   // Without a JetStream or a domain of its own, the server cannot know the right one.

@@ -54,6 +54,8 @@ class MqttAccount {
                          std::string_view consumer = {}) const;
   /// REQUIRES: the streams have been ready.
   std::string SessionSubject(std::string_view hash) const;
+  /// Whoever subscribes to it holds up the next connection with that client id for a moment.
+  std::string PresenceSubject(std::string_view hash) const;
   /// The streams on both sides of a leaf link store a message, and both answer.
   bool IsOfOtherDomain(const mqtt::ApiReply& reply) const;
 

@@ -39,6 +39,20 @@ bool MqttBus::HasRoutedInterest(AccountId account, std::string_view subject,
       });
 }
 
+Message MqttBus::Describe(AccountId account, std::string_view subject, size_t header_bytes,
+                          std::string_view payload) {
+  const auto digits = [](std::array<char, 20>& text, size_t number) {
+    return std::string_view(text.data(), std::to_chars(text.begin(), text.end(), number).ptr);
+  };
+  return {.account = account,
+          .subject = subject,
+          .header_size_text =
+              header_bytes == 0 ? std::string_view() : digits(header_digits_, header_bytes),
+          .size_text = digits(size_digits_, payload.size()),
+          .header_bytes = static_cast<uint32_t>(header_bytes),
+          .payload = payload};
+}
+
 Message MqttBus::Compose(AccountId account, std::string_view subject, std::string_view headers,
                          std::string_view first_body, uint32_t count, size_t stride) {
   const size_t bytes = headers.size() + first_body.size();
@@ -50,7 +64,7 @@ Message MqttBus::Compose(AccountId account, std::string_view subject, std::strin
     *to++ = '\r';
     *to++ = '\n';
   }
-  Message message = Describe(account, subject, {}, headers.size(), {lines_.data(), bytes});
+  Message message = Describe(account, subject, headers.size(), {lines_.data(), bytes});
   message.count = count;
   message.stride = bytes + 2;
   return message;
@@ -71,7 +85,8 @@ bool MqttBus::Send(AccountId account, std::string_view subject, std::string_view
   auto* const kept = new base::KeptText(std::move(line));
   const base::BufferRef memory(kept);
   Message message =
-      Describe(account, subject, reply, headers.size(), {kept->text.data(), kept->text.size() - 2});
+      Describe(account, subject, headers.size(), {kept->text.data(), kept->text.size() - 2});
+  message.reply = reply;
   message.memory = kept;
   return context_.delivery->Publish(message, publisher);
 }

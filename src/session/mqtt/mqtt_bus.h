@@ -82,12 +82,16 @@ class MqttBus final : public Service {
   void OnMessage(const Subscription& subscription, const Message& message,
                  const delivery::Source& source) override;
   void Work() override;
+  Message Describe(AccountId account, std::string_view subject, size_t header_bytes,
+                   std::string_view payload);
 
   absl::flat_hash_map<uint64_t, Inbox*> inboxes_;
   uint64_t last_inbox_ = 0;
   std::vector<Queued> queued_, working_;
   std::string queued_bytes_, working_bytes_;
   std::string lines_;  // of Compose()
+  std::array<char, 20> header_digits_{};
+  std::array<char, 20> size_digits_{};
 };
 
 }  // namespace martlet::session

@@ -29,10 +29,6 @@ MqttSession::MqttSession(MqttAccount& account, uint64_t number, MqttClient* clie
 
 MqttSession::~MqttSession() { account_.RemoveSession(*this); }
 
-std::string MqttSession::PresenceSubject() const {
-  return "$MQTT.live." + account_.domain_token() + hash();
-}
-
 void MqttSession::Begin(bool is_id_assigned) {
   account_.AddSession(*this, !is_id_assigned);
   if (!is_id_assigned) return AwaitPredecessor();
@@ -43,7 +39,7 @@ void MqttSession::Begin(bool is_id_assigned) {
 void MqttSession::AwaitPredecessor() {
   base::TimerWheel& timers = account_.context().timers;
   const uint64_t waited = timers.now() - since_ms_;
-  const std::string subject = PresenceSubject();
+  const std::string subject = account_.PresenceSubject(hash());
   if (waited < mqtt_limits::kTakeoverMs &&
       account_.bus().HasInterest(account_.id(), subject, subject))
     return timers.Arm(timer_, 1 + waited / 8);
@@ -98,7 +94,7 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
   } else if (!store_.has_written() && !record().will) {
     presence_.Close();
   } else if (!presence_.is_open()) {
-    account_.bus().Open(presence_, account_.id(), PresenceSubject());
+    account_.bus().Open(presence_, account_.id(), account_.PresenceSubject(hash()));
   }
   client_->OnSaved(reason);
 }
@@ -197,7 +193,7 @@ void MqttSession::Export(handover::Writer& out) const {
 void MqttSession::Import(handover::Reader& in) {
   stage_ = in.Enum(Stage::kEnded);
   waits_for_store_ = in.Flag();
-  if (in.Flag()) account_.bus().Open(presence_, account_.id(), PresenceSubject());
+  if (in.Flag()) account_.bus().Open(presence_, account_.id(), account_.PresenceSubject(hash()));
   will_ = mqtt::DecodeWill(in.Text());
   is_will_delivered_ = in.Flag();
   if (in.Flag()) will_until_ms_ = 0;

@@ -79,7 +79,6 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
  private:
   enum class Stage : uint8_t { kWaiting, kClaiming, kConnected, kEnded };
 
-  std::string PresenceSubject() const;
   void AwaitPredecessor();
   void Claim();
   void SendWill(bool stores);

@@ -16,16 +16,20 @@ namespace {
 constexpr uint64_t kSweepTickMs = 1000;
 constexpr size_t kSweepJobsMax = 64;
 constexpr uint64_t kPingIntervalMs = 3000;
+// The body names an origin; sweepers that still hear from it answer.
+constexpr std::string_view kOriginRequests = "$MQTT.sweep.origin";
 // A server that restarts, or whose route is made anew, is back sooner.
 constexpr unsigned kMissesUntilGone = 8;
 
 }  // namespace
 
-/// Carries out the plan for one record.
-class Sweeper::Job {
+/// Carries out the plan for one record. As a connection that ends does, it holds up the next one
+/// until the will is stored.
+class Sweeper::Job final : private StoreQueue::Host {
  public:
   Job(Sweeper& sweeper, std::string hash)
       : sweeper_(sweeper), account_(sweeper.account_), hash_(std::move(hash)) {
+    account_.bus().Open(presence_, account_.id(), account_.PresenceSubject(hash_));
     Send(LoadRequest(account_, hash_), &Job::OnLoaded);
   }
 
@@ -46,8 +50,10 @@ class Sweeper::Job {
     plan_ = Sweep(*record_, mqtt_limits::UnixMs(), sweeper_.IsGone(record_->origin),
                   mqtt_limits::SessionExpiryMax(*account_.context().options));
     has_expired_ = record_->has_ended && !had_ended && record_->expiry_s != 0;
+    if (plan_.will && sweeper_.HasReturned(hash_)) return Fail();
+    if (!plan_.will) presence_.Close();
     if (plan_.cleans) consumers_ = record_->ConsumerNames();
-    if (!plan_.saves) return Purge();
+    if (!plan_.saves) return Purge({});
     ApiRequest save = SaveRequest(account_, hash_, *record_, sequence_);
     // A nats-server keeps sessions in memory until it hears of another save.
     if (record_->connection.empty()) save.announces = hash_;
@@ -59,11 +65,20 @@ class Sweeper::Job {
     sequence_ = reply.sequence;
     account_.WakeSweepers();
     if (has_expired_) account_.context().stats.mqtt_sessions_expired.Add();
-    if (plan_.will) PublishWill(*plan_.will, account_.own_writes());
-    Purge();
+    if (plan_.will && !sweeper_.HasReturned(hash_)) PublishWill(*plan_.will, writes_);
+    if (writes_.empty()) Purge({});
   }
 
-  void Purge() {
+  // By way of a request, because the next step may delete the queue that calls.
+  void OnStoreProgress() override {
+    if (writes_.empty()) Send({.kind = ApiRequest::Kind::kWait}, &Job::Purge);
+  }
+  void OnAckDue(StoreQueue::Write& /*write*/) override {}
+  void CheckSession() override {}
+  Recipient* publisher() override { return nullptr; }
+
+  void Purge(const mqtt::ApiReply& /*reply*/) {
+    presence_.Close();
     if (!plan_.cleans || !record_->may_hold_messages) return DeleteNext({});
     Send(PurgeHeldRequest(account_, record_->client_id, hash_), &Job::DeleteNext);
   }
@@ -120,19 +135,22 @@ class Sweeper::Job {
   mqtt::SweepPlan plan_;
   bool has_expired_ = false;
   std::vector<std::string> consumers_;
+  MqttBus::Inbox presence_;
+  StoreQueue writes_{account_, this};
   ApiClient::Pending call_;
 };
 
 Sweeper::Sweeper(MqttAccount& account) : account_(account) {
-  account.bus().Open(
-      pongs_, account.id(), account.reply_prefix() + "PONG.*", [this](const BusMessage& pong) {
-        const auto origin = origins_.find(pong.subject.substr(pong.subject.rfind('.') + 1));
-        if (origin == origins_.end()) return;
-        origin->second.pings = origin->second.missed = 0;
-        origin->second.ping_ms = account_.context().timers.now() + kPingIntervalMs;
-      });
+  MqttBus& bus = account.bus();
+  bus.Open(pongs_, account.id(), account.reply_prefix() + "PONG.*",
+           [this](const BusMessage& pong) { OnPong(pong); });
+  bus.Open(requests_, account.id(), kOriginRequests,
+           [this](const BusMessage& request) { OnAsked(request); });
+  bus.Open(connect_notices_, account.id(), std::string(mqtt::kReplyPrefix) + "*.CONNECT.*.*",
+           [this](const BusMessage& notice) { OnConnectNotice(notice); });
   Read();
 }
+
 Sweeper::~Sweeper() = default;
 
 void Sweeper::Read() {
@@ -192,6 +210,9 @@ void Sweeper::OnReadAll() {
 void Sweeper::PingOrigins() {
   const uint64_t now = account_.context().timers.now();
   for (auto& [name, origin] : origins_) {
+    if (IsAbsent(name))
+      account_.bus().Send(account_.id(), kOriginRequests, account_.reply_prefix() + "PONG." + name,
+                          {}, name);
     if (!origin.answers_pings || now < origin.ping_ms) continue;
     const std::string prefix = std::string(mqtt::kReplyPrefix) + name + ".";
     const std::string subject = prefix + "PING." + account_.service().origin();
@@ -200,6 +221,41 @@ void Sweeper::PingOrigins() {
     origin.ping_ms = now + (is_member ? kSweepTickMs : kPingIntervalMs);
     if (is_member) account_.bus().Send(account_.id(), subject, {}, {}, {});
   }
+}
+
+// Another sweeper's answer has a body. It keeps the origin from being given up, but does not count
+// as hearing from it, or two sweepers would reassure each other for ever.
+void Sweeper::OnPong(const BusMessage& pong) {
+  const auto found = origins_.find(pong.subject.substr(pong.subject.rfind('.') + 1));
+  if (found == origins_.end()) return;
+  Origin& origin = found->second;
+  origin.missed = 0;
+  if (!pong.body.empty()) return;
+  origin.pings = 0;
+  origin.ping_ms = account_.context().timers.now() + kPingIntervalMs;
+}
+
+// Only the route between two members may be broken.
+void Sweeper::OnAsked(const BusMessage& request) const {
+  if (request.reply.starts_with(mqtt::kReplyPrefix) && origins_.contains(request.body) &&
+      MayJudge(request.body) && !IsAbsent(request.body)) {
+    account_.bus().Send(account_.id(), request.reply, {}, {}, request.body);
+  }
+}
+
+void Sweeper::OnConnectNotice(const BusMessage& notice) {
+  const std::string_view front = notice.subject.substr(0, notice.subject.rfind('.'));
+  const auto entry = entries_.find(front.substr(front.rfind('.') + 1));
+  if (entry != entries_.end() && notice.body.starts_with(account_.domain_token()))
+    entry->second.returned_ms = account_.context().timers.now() + 1;
+}
+
+// A clean session publishes before its record replaces the old one.
+bool Sweeper::HasReturned(const std::string& hash) const {
+  constexpr uint64_t kSaveMs = 3000;
+  const auto entry = entries_.find(hash);
+  return entry != entries_.end() && entry->second.returned_ms != 0 &&
+         account_.context().timers.now() < entry->second.returned_ms + kSaveMs;
 }
 
 // A leaf node may not be told of the interest of others. It knows its own earlier processes,

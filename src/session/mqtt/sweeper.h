@@ -51,6 +51,7 @@ class Sweeper {
   struct Entry {
     uint64_t sequence = 0;
     int64_t due_ms = mqtt::Deadlines::kNone;
+    uint64_t returned_ms = 0;  // when a new connection with its id was announced; 0: never
     Origins::value_type* origin = nullptr;  // null: it is not connected
     std::string connection = {};            // only if that is on this server
     std::vector<std::string> shared = {};   // the consumers of its shared filters
@@ -69,6 +70,10 @@ class Sweeper {
   void Forget(const std::string& hash);
   void Schedule(const std::string& hash, Entry& entry, int64_t due_ms);
   void PingOrigins();
+  void OnPong(const BusMessage& pong);
+  void OnAsked(const BusMessage& request) const;
+  void OnConnectNotice(const BusMessage& notice);
+  bool HasReturned(const std::string& hash) const;
   bool MayJudge(std::string_view origin) const;
   bool IsAbsent(std::string_view origin) const;
   bool IsGone(std::string_view origin) const;
@@ -89,7 +94,7 @@ class Sweeper {
   std::set<std::string> unused_shared_;
   ByName<std::unique_ptr<Job>> jobs_;
   ApiClient::Pending read_;
-  MqttBus::Inbox pongs_;
+  MqttBus::Inbox pongs_, requests_, connect_notices_;
   base::Timer timer_ = base::Timer::Bind<&Sweeper::OnTimer>(this);
 };
 

@@ -77,28 +77,23 @@ void Service::Respond(AccountId account, std::string_view subject, std::string_v
 
 Message Service::Compose(AccountId account, std::string_view subject, std::string_view reply,
                          std::string_view headers, std::string_view body) {
+  const auto digits = [](std::array<char, 20>& text, size_t number) {
+    return std::string_view(text.data(), std::to_chars(text.begin(), text.end(), number).ptr);
+  };
   const size_t bytes = headers.size() + body.size();
   if (payload_.size() < bytes + 2) payload_.resize(bytes + 2);
   char* const end = std::copy(body.begin(), body.end(),
                               std::copy(headers.begin(), headers.end(), payload_.data()));
   end[0] = '\r';
   end[1] = '\n';
-  return Describe(account, subject, reply, headers.size(), {payload_.data(), bytes});
-}
-
-Message Service::Describe(AccountId account, std::string_view subject, std::string_view reply,
-                          size_t header_bytes, std::string_view payload) {
-  const auto digits = [](std::array<char, 20>& text, size_t number) {
-    return std::string_view(text.data(), std::to_chars(text.begin(), text.end(), number).ptr);
-  };
   return {.account = account,
           .subject = subject,
           .reply = reply,
           .header_size_text =
-              header_bytes == 0 ? std::string_view() : digits(header_size_, header_bytes),
-          .size_text = digits(size_, payload.size()),
-          .header_bytes = static_cast<uint32_t>(header_bytes),
-          .payload = payload};
+              headers.empty() ? std::string_view() : digits(header_size_, headers.size()),
+          .size_text = digits(size_, bytes),
+          .header_bytes = static_cast<uint32_t>(headers.size()),
+          .payload = {payload_.data(), bytes}};
 }
 
 void DoServiceWork(ShardContext& context) {

@@ -57,10 +57,6 @@ class Service : public delivery::MessageHandler {
   void Respond(AccountId account, std::string_view subject, std::string_view reply,
                std::string_view headers, std::string_view body, bool trusted);
 
-  /// A message whose payload is followed by CR LF. Its sizes are valid until the next one.
-  Message Describe(AccountId account, std::string_view subject, std::string_view reply,
-                   size_t header_bytes, std::string_view payload);
-
   ShardContext& context_;
 
  private:

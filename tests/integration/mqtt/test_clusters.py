@@ -4,11 +4,12 @@ import signal
 
 import pytest
 
-from harness import wait_for
+from harness import free_port, wait_for
 from mqtt_stage import PERSISTENT
 from mqtt_wire import mqtt_port
-from replicated import Cluster, accounts
+from replicated import ROUTES_PER_PEER, Cluster, Member, accounts, working_routes
 from roaming_devices import Traffic
+from tcp_relay import Relay
 
 APP = {"user": "app", "password": "app"}
 
@@ -141,6 +142,35 @@ def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
     three.revive()
     wait_for(lambda: three.app.api("STREAM.INFO.$MQTT_rmsgs")["state"]["messages"] == 1, "the retained will")
     assert watcher.received() == []
+
+
+def test_two_members_that_lose_their_route_do_not_give_each_other_up(server_command, backend, device):
+    ports, leader = [free_port() for _ in range(3)], 2
+    relay = Relay(ports[0])
+    top = accounts() + "mqtt { listen: 127.0.0.1:-1 }\n"
+    # The first two meet only through the relay; the address that they advertise leads nowhere.
+    nowhere = f' advertise: "127.0.0.1:{free_port()}"\n'
+    routes = [[ports[leader]], [relay.port, ports[leader]], []]
+    members = [Member([*server_command, "--io_backend", backend], f"n{i}", ports[i], routes[i], top=top,
+                      route_keys=nowhere, jetstream="" if i == leader else None) for i in range(3)]
+    try:
+        for member in members:
+            member.wait_ready()
+        wait_for(lambda: all(working_routes(member) == 2 * ROUTES_PER_PEER for member in members), "all routes")
+        watcher = device(members[leader], "watcher", clean=False, **APP)
+        watcher.subscribe("will")
+        devices = [device(member, member.name, clean=False, will=("will", b"false"), **APP) for member in members[:2]]
+        relay.cut()
+        # Longer than it takes to give a server up.
+        late = ("will", b"late", 0, False, {"will_delay": 12})
+        device(members[leader], "late", will=late, **PERSISTENT[5], **APP).close()
+        assert watcher.message().payload == b"late"
+        for each in devices:
+            each.ping()
+    finally:
+        relay.close()
+        for member in members:
+            member.stop()
 
 
 def kill(three, member):
