@@ -17,12 +17,6 @@
 
 namespace martlet::session {
 
-namespace {
-
-constexpr uint64_t kWindowGraceMs = 1000;
-
-}  // namespace
-
 using mqtt::PacketType;
 using mqtt::Reason;
 
@@ -101,7 +95,7 @@ mqtt::Fault MqttPublisher::OnPublish(const mqtt::Packet& packet, mqtt::PacketRea
   }
   if (publish.qos == 2 && held_.size() >= mqtt_limits::kReceiveMaximum &&
       mqtt_.version() == mqtt::Version::k5) {
-    context.timers.Arm(window_timer_, kWindowGraceMs);
+    return {Reason::kReceiveMaximumExceeded, "too many messages wait for their PUBREL"};
   }
 
   std::string_view headers = mqtt::kPlainHeaders;
@@ -243,16 +237,7 @@ void MqttPublisher::OnAckDue(StoreQueue::Write& write) {
   if (!mqtt_.client().closing()) mqtt_.SendAck(ack);
 }
 
-// MQTT.js ignores the receive maximum. Its PUBRELs follow its burst, so only their absence counts.
-void MqttPublisher::OnWindowExceeded() {
-  ClientSession& client = mqtt_.client();
-  if (client.paused() || !mqtt_.session().writes().empty())
-    return client.context().timers.Arm(window_timer_, kWindowGraceMs);
-  mqtt_.Refuse({Reason::kReceiveMaximumExceeded, "too many messages wait for their PUBREL"});
-}
-
 void MqttPublisher::OnRelease(uint16_t packet_id) {
-  window_timer_.Disarm();
   MqttSession& session = mqtt_.session();
   const auto held = held_.find(packet_id);
   has_qos_writes_ = true;

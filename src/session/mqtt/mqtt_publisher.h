@@ -68,7 +68,6 @@ class MqttPublisher {
   void Count(uint8_t qos, uint64_t messages, uint64_t bytes) const;
   std::string HeldSubject(uint16_t packet_id) const;
   void FinishRelease(uint16_t packet_id, const Held& held);
-  void OnWindowExceeded();
   void OnHeldLoaded(const mqtt::ApiReply& reply);
 
   MqttClient& mqtt_;
@@ -79,7 +78,6 @@ class MqttPublisher {
   bool marks_origin_ = false;
   bool has_qos_writes_ = false;  // among those that are under way
   ApiClient::Pending load_;
-  base::Timer window_timer_ = base::Timer::Bind<&MqttPublisher::OnWindowExceeded>(this);
 };
 
 }  // namespace martlet::session

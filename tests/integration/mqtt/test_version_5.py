@@ -6,7 +6,7 @@ import pytest
 from account_user import User
 from harness import wait_for
 from mqtt_stage import PERSISTENT, metric, state, wait_for_state
-from mqtt_wire import PUBCOMP, PUBREC, PUBREL, packet, publish_packet
+from mqtt_wire import PUBCOMP, PUBREC, PUBREL
 from store_client import StoreClient
 
 PAIRS = [("a", "1"), ("b", "ä"), ("a", "2"), ("", ""), ("with blank", " x "), ("c:d", "%41"), ("Content-Type", "mine"),
@@ -232,14 +232,6 @@ def test_a_short_membership_leaves_no_consumer(broker, device, leaves):
     own.subscribe("$share/g/jobs", 1)
     own.unsubscribe("$share/g/jobs") if leaves == "unsubscribes" else device(one, "d")
     wait_for_state(one, "msgs", consumer_count=0)
-
-
-def test_a_burst_beyond_the_window_passes_if_its_pubrels_follow(broker, device):
-    own = device(broker(), "d", version=5)
-    ids = range(1, 3001)
-    own.send(b"".join([publish_packet("t", qos=2, packet_id=packet_id, version=5) for packet_id in ids] +
-                      [packet(0x62, packet_id.to_bytes(2, "big")) for packet_id in ids]))
-    assert not any(own.expect_ack(kind, packet_id) for kind in (PUBREC, PUBCOMP) for packet_id in ids)
 
 
 def test_a_qos_2_message_that_was_sent_does_not_expire(broker, device):
