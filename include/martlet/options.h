@@ -27,6 +27,20 @@ struct SubjectRules {
   friend bool operator==(const SubjectRules&, const SubjectRules&) = default;
 };
 
+/// The key `ocsp_peer`: whether the responder that a peer's certificate names is asked about it.
+struct OcspPeerOptions {
+  bool verify = false;  // verify
+  // allowed_clockskew, between this server and the responder
+  std::chrono::nanoseconds allowed_clock_skew = std::chrono::seconds(30);
+  std::chrono::nanoseconds timeout = std::chrono::seconds(2);  // ca_timeout
+  // cache_ttl_when_next_update_unset
+  std::chrono::nanoseconds default_lifetime = std::chrono::hours(1);
+  bool warn_only = false;               // warn_only
+  bool unknown_is_good = false;         // unknown_is_good
+  bool allow_when_unreachable = false;  // allow_when_ca_unreachable
+  friend bool operator==(const OcspPeerOptions&, const OcspPeerOptions&) = default;
+};
+
 /// A block `tls` for a port on which others connect. The comment of each member names its key.
 struct TlsOptions {
   struct Pair {
@@ -49,6 +63,10 @@ struct TlsOptions {
   bool insecure = false;  // insecure; certificates of servers to connect to are not verified
   // verify: optional; a client needs no certificate, but one that it presents must be valid
   bool verify_optional = false;
+  // These two are for routes and gateways, whose certificate then replaces their password.
+  bool maps_to_user = false;       // verify_and_map
+  bool checks_known_urls = false;  // verify_cert_and_check_known_urls
+  OcspPeerOptions ocsp_peer;       // ocsp_peer
   friend bool operator==(const TlsOptions&, const TlsOptions&) = default;
 };
 
@@ -90,6 +108,35 @@ struct ClusterOptions {
       0};          // accept_after_mesh; 0: clients are accepted at once
   TlsOptions tls;  // tls; both sides always need a valid certificate
   friend bool operator==(const ClusterOptions&, const ClusterOptions&) = default;
+};
+
+/// An element of `gateway.gateways`.
+struct RemoteGatewayOptions {
+  std::string name;               // name, of the other cluster
+  std::vector<std::string> urls;  // url, urls
+  TlsOptions tls;                 // tls; unless it is enabled, that of the block `gateway` applies
+  friend bool operator==(const RemoteGatewayOptions&, const RemoteGatewayOptions&) = default;
+};
+
+/// The block `gateway`. The comment of each member names its key.
+struct GatewayOptions {
+  std::string name;              // name, which is also that of the cluster
+  std::string host = "0.0.0.0";  // host
+  int port = 0;                  // port; 0: no gateways, -1: any free one
+  std::string advertise;         // advertise; host[:port] announced to other clusters
+  std::string user;              // authorization.user; empty: no login is required
+  std::string password;          // authorization.password
+  std::chrono::nanoseconds auth_timeout = std::chrono::seconds(2);  // authorization.timeout
+  int64_t connect_retries = 0;                 // connect_retries, for clusters learnt by gossip
+  bool connect_backoff = false;                // connect_backoff
+  bool reject_unknown = false;                 // reject_unknown_cluster
+  std::chrono::nanoseconds ping_interval{0};   // ping_interval; 0: as for clients, at most 15 s
+  int ping_max = 0;                            // ping_max; 0: as for clients
+  std::chrono::nanoseconds write_deadline{0};  // write_deadline; 0: as for clients
+  bool close_at_write_deadline = false;        // write_timeout: close
+  TlsOptions tls;                              // tls; both sides always need a valid certificate
+  std::vector<RemoteGatewayOptions> remotes;   // gateways
+  friend bool operator==(const GatewayOptions&, const GatewayOptions&) = default;
 };
 
 /// The replies to a request that its receiver may publish. Numbers below 0: no limit.
@@ -526,6 +573,7 @@ struct Options {
   std::map<std::string, std::string> default_js_domains;
   bool upgrade_keeps_tls = true;  // upgrade_keeps_tls; no effect on an embedded server
   MqttOptions mqtt;
+  GatewayOptions gateway;
 };
 
 }  // namespace martlet

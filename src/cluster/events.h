@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -15,6 +16,7 @@
 #include "cluster/store_record.h"
 #include "proto/close_reason.h"
 #include "proto/route_info.h"
+#include "proto/tls_facts.h"
 
 namespace martlet::cluster {
 
@@ -126,6 +128,7 @@ struct Accepted {
 struct ConnectCame {
   LinkId link = 0;
   proto::RouteConnect connect;
+  std::shared_ptr<const proto::TlsFacts> tls = {};  // null: the link has none
 };
 struct InfoCame {
   LinkId link = 0;

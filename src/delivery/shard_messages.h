@@ -64,7 +64,11 @@ enum class RecordKind : uint8_t {
   kAdoptLeaf,      // for links to leaf nodes and hubs (leaf/events.h)
   kLeafEvent,
   kCloseLeaf,
-  kHandover,  // a step of an upgrade, and the answer (shard/handover_record.h)
+  kHandover,      // a step of an upgrade, and the answer (shard/handover_record.h)
+  kAdoptGateway,  // for gateways (shard/gateway_records.h)
+  kGatewayAction,
+  kGatewayRelay,
+  kGatewayEvent,
 };
 
 /// Payloads too large for a ring, shared by the records that carry them: a copy of their own, or a

@@ -38,7 +38,13 @@ constexpr base::Counter ShardStats::*kKeptTotals[] = {&ShardStats::in_messages,
                                                       &ShardStats::mqtt_store_retries,
                                                       &ShardStats::mqtt_store_failures,
                                                       &ShardStats::mqtt_dropped,
-                                                      &ShardStats::mqtt_sessions_expired};
+                                                      &ShardStats::mqtt_sessions_expired,
+                                                      &ShardStats::gateway_in_messages,
+                                                      &ShardStats::gateway_in_bytes,
+                                                      &ShardStats::gateway_out_messages,
+                                                      &ShardStats::gateway_out_bytes,
+                                                      &ShardStats::slow_gateways,
+                                                      &ShardStats::stale_gateways};
 
 }  // namespace
 

@@ -85,19 +85,32 @@ struct ShardStats {
   base::Counter mqtt_dropped;  // messages that had expired, or were too large for their client
   base::Counter mqtt_sessions_expired;
 
+  // Gateways.
+  base::Counter gateway_in_messages;
+  base::Counter gateway_in_bytes;
+  base::Counter gateway_out_messages;
+  base::Counter gateway_out_bytes;
+  base::Counter inbound_gateways;  // registered now
+  base::Counter outbound_gateways;
+  base::Counter gateway_subscriptions;  // what other clusters want, now
+  base::Counter slow_gateways;
+  base::Counter stale_gateways;
+
   /// For an upgrade: the totals of /varz and of MQTT. The others begin again, as after a restart.
   [[gnu::cold]] void Export(handover::Writer& out) const;
   [[gnu::cold]] void Import(handover::Reader& in);
 
   uint64_t all_messages() const {
     return in_messages.Get() + out_messages.Get() + route_in_messages.Get() +
-           route_out_messages.Get() + leaf_in_messages.Get() + leaf_out_messages.Get();
+           route_out_messages.Get() + leaf_in_messages.Get() + leaf_out_messages.Get() +
+           gateway_in_messages.Get() + gateway_out_messages.Get();
   }
   uint64_t all_out_messages() const {
-    return out_messages.Get() + route_out_messages.Get() + leaf_out_messages.Get();
+    return out_messages.Get() + route_out_messages.Get() + leaf_out_messages.Get() +
+           gateway_out_messages.Get();
   }
   uint64_t all_out_bytes() const {
-    return out_bytes.Get() + route_out_bytes.Get() + leaf_out_bytes.Get();
+    return out_bytes.Get() + route_out_bytes.Get() + leaf_out_bytes.Get() + gateway_out_bytes.Get();
   }
 };
 

@@ -14,6 +14,7 @@ inline constexpr Features kTls = 1U << 1U;
 inline constexpr Features kLeafLinks = 1U << 2U;
 inline constexpr Features kRaftConnections = 1U << 3U;
 inline constexpr Features kMqtt = 1U << 4U;
+inline constexpr Features kGateways = 1U << 5U;
 /// It uses the blocks of memory streams where they are; see jetstream::KeptMemory.
 inline constexpr Features kMappedStreams = 1U << 8U;
 /// No binary has it: for a state that cannot be exported.
@@ -21,6 +22,6 @@ inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
 inline constexpr Features kOwnFeatures =
-    kMappedStreams | kWebsocket | kTls | kLeafLinks | kRaftConnections | kMqtt;
+    kMappedStreams | kWebsocket | kTls | kLeafLinks | kRaftConnections | kMqtt | kGateways;
 
 }  // namespace martlet::handover

@@ -60,6 +60,12 @@ void WriteRoute(const RouteInfo& info, json::Writer& json) {
   json.OptionalMember("route_acc_add_reqid", info.route_acc_add_reqid);
   json.OptionalMember("gossip_mode", info.gossip_mode);
   json.OptionalMember("gateway", info.gateway);
+  WriteList("gateway_urls", info.gateway_urls, json);
+  json.OptionalMember("gateway_url", info.gateway_url);
+  json.OptionalMember("gateway_cmd", info.gateway_cmd);
+  json.OptionalMember("gateway_cmd_payload", info.gateway_cmd_payload);
+  json.OptionalMember("gateway_nrp", info.gateway_nrp);
+  json.OptionalMember("gateway_iom", info.gateway_iom);
   WriteList("leafnode_urls", info.leafnode_urls, json);
 }
 
@@ -77,6 +83,7 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalMember("martlet_apart", info.martlet_apart);
     json.OptionalMember("martlet_store", info.martlet_store);
     json.OptionalMember("martlet_version", info.martlet_version);
+    json.OptionalMember("martlet_jetstream", info.martlet_jetstream);
   }
   json.EndObject();
   out += end;

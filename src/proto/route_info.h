@@ -87,8 +87,23 @@ struct RouteInfo {
   std::vector<std::string> martlet_notice;
   /// Not in the reference: the sender's own release. Empty: it is an early one, or no Martlet.
   std::string martlet_version;
+
+  // For gateways; see docs/internals/spec/leafnodes.md section 6.
+  std::vector<std::string> gateway_urls;  // of the cluster `gateway`, as host:port
+  std::string gateway_url;                // the sender's own; also on a route
+  int64_t gateway_cmd = 0;                // one of the commands below; 0: none
+  std::string gateway_cmd_payload;        // an account's name, in base64
+  bool gateway_nrp = false;               // the sender puts `_GR_.` in front of replies
+  bool gateway_iom = false;               // it announces all interest
+  /// Not in the reference: the sender's cluster has a JetStream of its own.
+  bool martlet_jetstream = false;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
+
+/// RouteInfo::gateway_cmd: another cluster exists; an account's interest begins, and is complete.
+inline constexpr int64_t kGatewayGossip = 1;
+inline constexpr int64_t kGatewayInterestBegins = 2;
+inline constexpr int64_t kGatewayInterestEnds = 3;
 
 /// From this `proto` on, a server traces messages.
 inline constexpr int64_t kTracingProto = 3;

@@ -71,6 +71,8 @@ struct Listeners {
   std::vector<std::string> websocket_urls;
   /// The leaf ports of the other servers. ServerSettings puts that of this one in front.
   std::vector<std::string> leaf_urls;
+  TlsPointer gateway_tls;                      // for the port, and for clusters learnt by gossip
+  std::vector<TlsPointer> remote_gateway_tls;  // as `gateway.remotes`; null: without TLS
 };
 
 /// Reads the certificates for all ports and remotes. Fails with a text in the reference's words,

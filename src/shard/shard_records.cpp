@@ -136,6 +136,10 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kSettingsTaken:
     case RecordKind::kRouteEvent:
     case RecordKind::kLeafEvent:
+    case RecordKind::kAdoptGateway:
+    case RecordKind::kGatewayAction:
+    case RecordKind::kGatewayRelay:
+    case RecordKind::kGatewayEvent:
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
     case RecordKind::kAccountsTaken:
