@@ -252,6 +252,7 @@ endif
 
 # One folder for each feature.
 subdir('delivery')
+subdir('gateways')
 subdir('leaves')
 subdir('login')
 subdir('manual')

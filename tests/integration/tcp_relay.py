@@ -1,10 +1,14 @@
 """A port in front of another one, to partition what connects through it."""
+import collections
 import contextlib
+import select
 import socket
 import threading
 import time
 
 from harness import free_port
+
+DELAYED_READS_MAX = 64
 
 
 class Relay:
@@ -16,6 +20,7 @@ class Relay:
         self.whole.set()
         self.refusing = False
         self.bytes_per_second = None  # of each connection and direction
+        self.delay = 0  # seconds, in each direction
         self._pairs, self._lock = set(), threading.Lock()  # (near, far)
         self._stranded = set()
         self.port = free_port()
@@ -77,7 +82,7 @@ class Relay:
     def _pump(self, source, sink):
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 13 if self.bytes_per_second else 1 << 16):
+            for data in self._arrivals(source):
                 self.whole.wait()
                 if rate := self.bytes_per_second:
                     time.sleep(len(data) / rate)
@@ -85,6 +90,20 @@ class Relay:
                     sink.sendall(data)
         self.whole.wait()
         _shut_down({source, sink} - self._stranded)
+
+    def _arrivals(self, source):
+        """Reads on while earlier bytes wait out the delay, so that delays do not add up."""
+        held, poller, is_open = collections.deque(), select.poll(), True
+        poller.register(source, select.POLLIN)
+        while is_open or held:
+            left = held[0][0] - time.monotonic() if held else None
+            if held and left <= 0:
+                yield held.popleft()[1]
+            elif not is_open or len(held) == DELAYED_READS_MAX:
+                time.sleep(left)
+            elif not held or poller.poll(left * 1000):
+                if is_open := bool(data := source.recv(1 << 13 if self.bytes_per_second else 1 << 16)):
+                    held.append((time.monotonic() + self.delay, data))
 
 
 def _shut_down(sockets):
