@@ -3,6 +3,7 @@ cluster_sources = files(
   'advertised_urls.cpp',
   'authorization.cpp',
   'census.cpp',
+  'certificate_login.cpp',
   'client_urls.cpp',
   'cluster_name.cpp',
   'compression.cpp',
