@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/go_text.h"
+#include "config/gateway_rules.h"
 #include "config/tuning_keys.h"
 #include "subject/account.h"
 #include "transport/tls_names.h"
@@ -49,6 +50,8 @@ std::vector<std::string> Adjustments(const Options& options) {
   range("max_traced_msg_len", options.max_traced_msg_len, 0, Limits::max());
   range("cluster.pool_size", cluster.pool_size, Limits::min(), kRoutePoolMax);
   range("cluster.connect_retries", cluster.connect_retries, 0, Limits::max());
+  range("gateway.connect_retries", options.gateway.connect_retries, 0, Limits::max());
+  AddGatewayAdjustments(options, lines);
 
   const auto unused = [&lines](bool is_unused, const std::string& key, const char* why) {
     if (is_unused) lines.push_back(key + " has no effect " + why);
@@ -79,7 +82,8 @@ std::vector<std::string> Adjustments(const Options& options) {
          "jetstream_cluster_migrate", "without JetStream in a cluster");
   unused(cluster.tls.connections_per_second > 0 || leaf.tls.connections_per_second > 0 ||
              options.websocket.tls.connections_per_second > 0 ||
-             options.mqtt.tls.connections_per_second > 0,
+             options.mqtt.tls.connections_per_second > 0 ||
+             options.gateway.tls.connections_per_second > 0,
          "connection_rate_limit", "outside the top-level tls block");
   const AccessOptions& access = options.access;
   const bool has_operators = !access.operators.empty();
@@ -92,11 +96,15 @@ std::vector<std::string> Adjustments(const Options& options) {
   unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,
          "resolver_tls", "without a URL resolver");
   WarnOfCallout(options, lines);
+  if ((cluster.tls.maps_to_user && cluster.user.empty()) ||
+      (options.gateway.tls.maps_to_user && options.gateway.user.empty())) {
+    lines.emplace_back("verify_and_map admits no server without authorization.user in its block");
+  }
   unused(options.tls.insecure || options.websocket.tls.insecure || options.mqtt.tls.insecure ||
              leaf.tls.insecure,
          "insecure", "outside cluster.tls and remotes");
-  for (const TlsOptions* tls :
-       {&options.tls, &options.websocket.tls, &options.mqtt.tls, &cluster.tls, &leaf.tls}) {
+  for (const TlsOptions* tls : {&options.tls, &options.websocket.tls, &options.mqtt.tls,
+                                &cluster.tls, &leaf.tls, &options.gateway.tls}) {
     for (const std::string& curve : tls->curve_preferences) {
       unused(transport::GroupList({curve}).empty(), "curve " + curve,
              "with this version of OpenSSL");

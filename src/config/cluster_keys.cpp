@@ -1,4 +1,4 @@
-// The keys of the blocks cluster and gateway.
+// The keys of the block cluster.
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
@@ -9,34 +9,6 @@ namespace {
 
 constexpr nanoseconds kRoutePingIntervalMax = std::chrono::seconds(30);
 constexpr std::string_view kReservedName = "_";  // what a leaf node without a cluster sends
-
-void ReadNameOf(const Entry& entry, std::string_view kind, std::string& out) {
-  const std::string* name = entry.String();
-  if (name == nullptr) return;
-  if (name->find(' ') != name->npos) {
-    entry.Error(std::string(kind) + " name cannot contain spaces");
-  } else if (*name == kReservedName) {
-    entry.Error("cluster name is reserved");
-  } else {
-    out = *name;
-  }
-}
-
-// Only a single user: what is said of others depends on the block.
-bool ReadSingleUser(const Entry& entry, const std::string& block, Authorization& auth) {
-  if (!ReadAuthorization(entry, auth)) return false;
-  // Users with nkeys count, too, where there is a list at all.
-  if (auth.users) {
-    entry.Error(block + " authorization does not allow multiple users");
-  } else if (!auth.token.empty()) {
-    entry.Error(block + " authorization does not support tokens");
-  } else if (auth.callout) {
-    entry.Error(block + " authorization does not support callouts");
-  } else {
-    return true;
-  }
-  return false;
-}
 
 void ReadClusterAuthorization(const Entry& entry, Cluster& cluster) {
   Authorization auth;
@@ -155,8 +127,7 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   options.connect_backoff = cluster.connect_backoff;
   options.user = cluster.user;
   options.password = cluster.password;
-  options.tls = TlsOf(cluster.tls);
-  options.tls.verify = true;
+  options.tls = TlsBetweenServers(cluster.tls);
   if (cluster.auth_timeout_seconds > 0) {
     options.auth_timeout = DurationOf(cluster.auth_timeout_seconds);
   } else if (options.tls.enabled) {
@@ -179,125 +150,34 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   return options;
 }
 
-struct Gateway {
-  std::string name;
-  Listen listen;
-  std::string text;
-  bool truth = false;
-  int64_t number = 0;
-  nanoseconds duration{0};
-};
-
-void CheckRemoteGateway(const Value& value, Reading& reading) {
-  const Map* map = value.map();
-  if (map == nullptr) {
-    return reading.problems.Error(value.where,
-                                  "Expected gateway entry to be a map/struct, got " + value.text());
-  }
-  static constexpr Key<Gateway> kKeys[] = {
-      {{"name"}, "string", "", kHot, &Read<&Gateway::name>, "Name of the other cluster"},
-      {{"tls"},
-       "map",
-       "",
-       kHot,
-       [](const Entry& entry, Gateway&) {
-         Tls tls;
-         ReadTls(entry, false, tls);
-       },
-       "TLS for connections to it"},
-      {{"url"},
-       "URL",
-       "",
-       kHot,
-       [](const Entry& entry, Gateway&) {
-         if (const std::string* text = entry.String()) (void)ReadUrl(entry, *text, "gateway");
-       },
-       "Address of one of its servers"},
-      {{"urls"},
-       "array of URLs",
-       "",
-       kHot,
-       [](const Entry& entry, Gateway&) { (void)ReadUrls(entry, "gateway"); },
-       "Addresses of its servers"},
-  };
-  Gateway unused;
-  ReadBlock<Gateway>(kKeys, *map, unused, reading);
-}
-
-void CheckGateways(const Entry& entry, Gateway&) {
-  const Array* list = entry.value.array();
-  if (list == nullptr) {
-    return entry.Error("Expected gateways field to be an array, got " +
-                       std::string(entry.value.type_name()));
-  }
-  for (const Value& element : *list) CheckRemoteGateway(element, entry.reading);
-}
-
-constexpr Key<Gateway> kGatewayKeys[] = {
-    {{"name"},
-     "string",
-     "",
-     kRestart,
-     [](const Entry& entry, Gateway& gateway) { ReadNameOf(entry, "gateway", gateway.name); },
-     "Name of this cluster"},
-    {{"listen"}, "host:port or port", "", kRestart, &ReadListen<&Gateway::listen>, "Address"},
-    {{"host", "net"}, "string", "", kRestart, &ReadHost<&Gateway::listen>, "Address"},
-    {{"port"}, "integer", "", kRestart, &ReadPort<&Gateway::listen>, "Port"},
-    {{"authorization"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, Gateway&) {
-       Authorization auth;
-       ReadSingleUser(entry, "Gateway", auth);
-     },
-     "user, password and timeout"},
-    {{"tls"},
-     "map",
-     "",
-     kRestart,
-     [](const Entry& entry, Gateway&) {
-       Tls tls;
-       ReadTls(entry, false, tls);
-     },
-     "TLS"},
-    {{"advertise"},
-     "host:port",
-     "",
-     kRestart,
-     &Read<&Gateway::text>,
-     "Address announced to other servers"},
-    {{"connect_retries"}, "integer", "0", kRestart, &Read<&Gateway::number>, "Attempts"},
-    {{"connect_backoff"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Gateway::truth>,
-     "Increase the pause after each attempt"},
-    {{"ping_interval"}, "duration", "", kRestart, &ReadDuration<&Gateway::duration>, ""},
-    {{"ping_max"}, "integer", "", kRestart, &Read<&Gateway::number>, ""},
-    {{"gateways"}, "array of maps", "", kRestart, &CheckGateways, "Other clusters"},
-    {{"reject_unknown_cluster", "reject_unknown"},
-     "boolean",
-     "false",
-     kRestart,
-     &Read<&Gateway::truth>,
-     "Refuse clusters that are not configured"},
-    {{"write_deadline"},
-     "duration",
-     "10s",
-     kRestart,
-     &ReadDuration<&Gateway::duration>,
-     "Time a send may take"},
-    {{"write_timeout"},
-     "default, close or retry",
-     "retry",
-     kRestart,
-     &ReadWriteTimeoutOf<&Gateway::text>,
-     "Action at the write deadline"},
-};
-
 }  // namespace
+
+void ReadNameOf(const Entry& entry, std::string_view kind, std::string& out) {
+  const std::string* name = entry.String();
+  if (name == nullptr) return;
+  if (name->find(' ') != name->npos) {
+    entry.Error(std::string(kind) + " name cannot contain spaces");
+  } else if (*name == kReservedName) {
+    entry.Error("cluster name is reserved");
+  } else {
+    out = *name;
+  }
+}
+
+bool ReadSingleUser(const Entry& entry, const std::string& block, Authorization& auth) {
+  if (!ReadAuthorization(entry, auth)) return false;
+  // Users with nkeys count, too, where there is a list at all.
+  if (auth.users) {
+    entry.Error(block + " authorization does not allow multiple users");
+  } else if (!auth.token.empty()) {
+    entry.Error(block + " authorization does not support tokens");
+  } else if (auth.callout) {
+    entry.Error(block + " authorization does not support callouts");
+  } else {
+    return true;
+  }
+  return false;
+}
 
 std::span<const Key<Cluster>> ClusterKeys() { return kClusterKeys; }
 
@@ -314,18 +194,6 @@ void ReadCluster(const Entry& entry, Config& config) {
     entry.Needs("authorization of servers by their certificates");
   }
   config.options.cluster = OptionsOf(config.cluster);
-}
-
-void ReadGateway(const Entry& entry, Config& config) {
-  const Map* map = entry.value.map();
-  if (map == nullptr) {
-    return entry.Error("Expected gateway to be a map, got " + std::string(entry.value.type_name()));
-  }
-  const size_t needs = config.needs.size();
-  Gateway gateway;
-  ReadBlock<Gateway>(kGatewayKeys, *map, gateway, entry.reading);
-  // Without either of them the reference has no gateway, whatever else stands there.
-  entry.BlockNeeds("gateways", !gateway.name.empty() || gateway.listen.port != 0, needs);
 }
 
 }  // namespace martlet::config

@@ -76,6 +76,8 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   }
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();
+  if (config.options.cluster.name.empty())
+    config.options.cluster.name = config.options.gateway.name;
   config.options.access = AccessOf(config);
   config.options.tls = TlsOf(config.tls);
   config.options.allow_non_tls = config.allow_non_tls;

@@ -149,6 +149,7 @@ class Explainer {
     // These are short forms of a host and a port, which have lines of their own.
     if (key.type == "host:port or port") return;
     if (path == "cluster.tls.verify") return AddLine(path, "true", "always, for routes");
+    if (path == "gateway.tls.verify") return AddLine(path, "true", "always, for gateways");
     const auto effective = effective_.find(path);
     const bool scalar = key.type.find("map") == key.type.npos;
     if (scalar && effective != effective_.end() && effective->second != defaults_.at(path)) {

@@ -96,6 +96,10 @@ std::string FinishGivenOperators(Config& config) {
 
 std::string FinishGiven(Config& config) {
   config.no_system_account = config.options.system_account.empty();
+  if (config.options.gateway.tls.enabled) config.options.gateway.tls.verify = true;
+  if (config.options.gateway.auth_timeout.count() <= 0) {
+    return "gateway.auth_timeout must be greater than 0";
+  }
   FinishLeafNodes(config.options.leafnodes);
   const std::string wrong = FinishGivenAccounts(config);
   return wrong.empty() ? FinishGivenOperators(config) : wrong;

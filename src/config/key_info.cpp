@@ -12,6 +12,7 @@ std::vector<KeyInfo> AllKeys() {
   AppendKeys("permissions", PermissionKeys(), out);
   AppendKeys("tls", TlsKeys(), out);
   AppendKeys("cluster", ClusterKeys(), out);
+  AppendGatewayKeys(out);
   AppendLeafKeys(out);
   AppendKeys("websocket", WebsocketKeys(), out);
   AppendKeys("mqtt", MqttKeys(), out);

@@ -17,6 +17,7 @@ std::span<const Key<Authorization>> AuthorizationKeys();
 std::span<const Key<Permissions>> PermissionKeys();
 std::span<const Key<User>> UserKeys();
 std::span<const Key<Cluster>> ClusterKeys();
+std::span<const Key<GatewayOptions>> GatewayKeys();
 std::span<const Key<LeafOptions>> LeafKeys();
 std::span<const Key<Websocket>> WebsocketKeys();
 std::span<const Key<Mqtt>> MqttKeys();
@@ -46,6 +47,7 @@ void AppendKeys(const std::string& block, std::span<const Key<Block>> keys,
 }
 /// The same for these blocks and the blocks inside them.
 void AppendJetStreamKeys(std::vector<KeyInfo>& out);
+void AppendGatewayKeys(std::vector<KeyInfo>& out);
 void AppendLeafKeys(std::vector<KeyInfo>& out);
 void AppendRemoteKeys(std::vector<KeyInfo>& out);
 void AppendAccountKeys(std::vector<KeyInfo>& out);
@@ -58,6 +60,8 @@ MqttOptions MqttOf(const Config& config);
 /// Returns why no socket can be created with these options, or an empty text.
 std::string CheckUnixSocket(const UnixSocketOptions& options);
 TlsOptions TlsOf(const std::optional<Tls>& from);
+/// The same for routes and gateways, where both sides always show a certificate.
+TlsOptions TlsBetweenServers(const std::optional<Tls>& from);
 
 /// Replaces the placeholders. Returns what is wrong with the mapping as a whole; empty: nothing.
 std::string FinishMapping(std::string_view account, MappingOptions& mapping);

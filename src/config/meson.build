@@ -10,6 +10,8 @@ config_sources = files(
   'cursor.cpp',
   'digest.cpp',
   'explain.cpp',
+  'gateway_keys.cpp',
+  'gateway_rules.cpp',
   'given.cpp',
   'jetstream_keys.cpp',
   'key_info.cpp',

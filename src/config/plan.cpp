@@ -32,6 +32,7 @@ std::vector<Row> Rows() {
   AddRows("authorization.", AuthorizationKeys(), rows);
   AddRows("tls.", TlsKeys(), rows);
   AddRows("cluster.", ClusterKeys(), rows);
+  AddRows("gateway.", GatewayKeys(), rows);
   AddRows("leafnodes.", LeafKeys(), rows);
   AddRows("websocket.", WebsocketKeys(), rows);
   AddRows("mqtt.", MqttKeys(), rows);

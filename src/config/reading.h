@@ -238,6 +238,10 @@ void ReadWriteTimeoutOf(const Entry& entry, Block& block) {
 
 bool ReadTls(const Entry& entry, bool of_clients, Tls& tls);
 bool ReadAuthorization(const Entry& entry, Authorization& out);
+/// For servers, which have one user. `block` begins the errors: "Cluster".
+bool ReadSingleUser(const Entry& entry, const std::string& block, Authorization& auth);
+/// Reads the name of a cluster. `kind` is that of the block.
+void ReadNameOf(const Entry& entry, std::string_view kind, std::string& out);
 void ReadSimpleAuthorization(const Entry& entry, Authorization& out);
 bool ReadPermissions(const Entry& entry, Permissions& out);
 bool ReadUsers(const Entry& entry, std::vector<User>& users, std::vector<User>& nkeys);

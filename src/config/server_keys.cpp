@@ -1,5 +1,6 @@
 // The keys of the top level.
 #include "config/config.h"
+#include "config/gateway_rules.h"
 #include "config/keys.h"
 #include "config/operator_reload.h"
 #include "config/reading.h"
@@ -244,7 +245,10 @@ constexpr Key<Config> kServerKeys[] = {
     {{"cluster"}, "map", "", kHot, &ReadCluster, "Routes to other servers",
      {280, "Cluster", &show::ClusterRest, "cluster"}},
     {{"leafnodes", "leaf"}, "map", "", kHot, &ReadLeafNodes, "Links to leaf nodes and hubs"},
-    {{"gateway"}, "map", "", kUnsupported, &ReadGateway, "Gateways to other clusters"},
+    {{"gateway"}, "map", "", kHot, &ReadGateway,
+     "Links to other clusters; a reload cannot add or remove the block",
+     {.order = kGatewayOrder - 1, .option = "Gateway", .text = &show::GatewaysEnabled,
+      .refusal = &GatewayBlockRefusal}},
     {{"websocket", "ws"}, "map", "", kRestart, &ReadWebsocket, "WebSocket clients",
      {670, "Websocket", &show::WebsocketText}},
     {{"mqtt"}, "map", "", kRestart, &ReadMqtt, "MQTT clients; a reload applies some keys of the block",

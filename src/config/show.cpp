@@ -130,7 +130,10 @@ std::string Text(const TlsOptions& tls) {
          " verify=" + (tls.verify_optional ? "optional" : Text(tls.verify)) +
          " min_version=" + tls.min_version + " cipher_suites=" + Text(tls.cipher_suites) +
          " curve_preferences=" + Text(tls.curve_preferences) +
-         " pinned_certs=" + Text(tls.pinned_certs);
+         " pinned_certs=" + Text(tls.pinned_certs) +
+         // Only if they are set, so that the text of an older release compares equal.
+         (tls.maps_to_user ? " verify_and_map" : "") +
+         (tls.checks_known_urls ? " verify_cert_and_check_known_urls" : "");
 }
 
 std::string Bytes(int64_t count) {
@@ -154,15 +157,16 @@ std::string ClusterPort(const Options& options) { return Text(options.cluster.po
 std::string ClusterAwaitsMesh(const Options& options) {
   return Text(options.cluster.accept_after_mesh);
 }
-std::string ClusterRoutes(const Options& options) {
-  std::vector<std::string> routes;
-  for (const std::string& route : options.cluster.routes) {
-    const std::optional<base::Url> url = base::ParseUrl(route);
-    routes.push_back(url ? url->Redacted() : route);
-    if (url && url->has_password) routes.back() += "#" + DigestOfText(url->password);
+std::string Urls(const std::vector<std::string>& urls) {
+  std::vector<std::string> shown;
+  for (const std::string& text : urls) {
+    const std::optional<base::Url> url = base::ParseUrl(text);
+    shown.push_back(url ? url->Redacted() : text);
+    if (url && url->has_password) shown.back() += "#" + DigestOfText(url->password);
   }
-  return Text(routes);
+  return Text(shown);
 }
+std::string ClusterRoutes(const Options& options) { return Urls(options.cluster.routes); }
 // All the rest of it. Of the password it says only whether it is another one.
 std::string ClusterRest(const Options& options) {
   const ClusterOptions& cluster = options.cluster;

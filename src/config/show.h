@@ -29,6 +29,8 @@ std::string Text(const TlsOptions& tls);
 std::string Bytes(int64_t count);
 /// A short digest, which tells only whether two secrets differ; empty for an empty one.
 std::string Secret(const std::string& value);
+/// URLs with such a digest in the place of each password.
+std::string Urls(const std::vector<std::string>& urls);
 
 template <auto kMember>
 std::string Of(const Options& options) {

@@ -307,8 +307,8 @@ constexpr Key<Tls> kTlsKeys[] = {
     {{"verify_and_map"}, "boolean", "false", kRestart, &ReadVerifyAndMap,
      "Also take the user name from it",
      {610, "TLSMap", &show::TlsMap}},
-    {{"verify_cert_and_check_known_urls"}, "boolean", "false", kUnsupported, &ReadCheckKnownUrls,
-     "Also check its names against the known URLs (routes and gateways)"},
+    {{"verify_cert_and_check_known_urls"}, "boolean", "false", kHot, &ReadCheckKnownUrls,
+     "Admit a route or gateway whose certificate names a host of the configured URLs"},
     {{"timeout"}, "seconds or duration", "2", kHot, &ReadTimeout, "Time for the handshake",
      {570, "TLSTimeout", &show::TlsTimeout, "tls timeout = %"}},
     {{"handshake_first", "first", "immediate"}, "boolean, auto or duration", "false", kHot,
@@ -442,6 +442,14 @@ TlsOptions TlsOf(const std::optional<Tls>& from) {
   options.first_fallback = from->handshake_first_fallback;
   options.connections_per_second = from->connections_per_second;
   options.insecure = from->insecure;
+  return options;
+}
+
+TlsOptions TlsBetweenServers(const std::optional<Tls>& from) {
+  TlsOptions options = TlsOf(from);
+  options.verify = true;
+  options.maps_to_user = from && from->verify_and_map;
+  options.checks_known_urls = from && from->check_known_urls;
   return options;
 }
 

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "config/credentials.h"
+#include "config/gateway_rules.h"
 #include "config/keys.h"
 #include "config/leaf_rules.h"
 #include "config/operator_rules.h"
@@ -171,7 +172,8 @@ std::string CheckMqttLimits(const MqttOptions& mqtt) {
 std::string CheckMqtt(const Options& options) {
   const MqttOptions& mqtt = options.mqtt;
   if (mqtt.port == 0) return {};
-  if (options.server_name.empty() && options.cluster.port != 0) {
+  const bool has_peers = options.cluster.port != 0 || options.gateway.port != 0;
+  if (options.server_name.empty() && has_peers) {
     return "mqtt requires server name to be explicitly set";
   }
   if (!options.access.users.empty() && !(mqtt.user.empty() && mqtt.token.empty())) {
@@ -180,7 +182,7 @@ std::string CheckMqtt(const Options& options) {
   }
   if (mqtt.ack_wait.count() < 0) return "ack wait must be a positive value";
   if (mqtt.js_api_timeout.count() < 0) return "JS API timeout must be a positive value";
-  if (!options.jetstream.enabled && options.cluster.port == 0 && options.leafnodes.port == 0 &&
+  if (!options.jetstream.enabled && !has_peers && options.leafnodes.port == 0 &&
       options.leafnodes.remotes.empty()) {
     return "mqtt requires JetStream to be enabled if running in standalone mode";
   }
@@ -195,6 +197,21 @@ std::string CheckAdvertised(const char* what, const std::string& value) {
   if (address.ok()) return {};
   return "invalid " + std::string(what) + " value of " + value +
          ", err=" + std::string(address.status().message());
+}
+
+// Only an embedding program can set these where they would check nothing.
+std::string CheckCertificateLogins(const Options& options) {
+  for (const TlsOptions* tls :
+       {&options.tls, &options.websocket.tls, &options.mqtt.tls, &options.leafnodes.tls,
+        &options.cluster.tls, &options.gateway.tls}) {
+    const bool applies =
+        tls->enabled && (tls == &options.cluster.tls || tls == &options.gateway.tls);
+    if (!applies && (tls->maps_to_user || tls->checks_known_urls)) {
+      return "maps_to_user and checks_known_urls are only for the enabled TLS of cluster and "
+             "gateway";
+    }
+  }
+  return {};
 }
 
 // Source: reference validateCluster.
@@ -241,25 +258,19 @@ std::string Validate(const Config& config, const Options* running) {
   if (options.server_name.find(' ') != std::string::npos) {
     return "server name cannot contain spaces";
   }
-  if (std::string wrong = CheckAdvertised("ClientAdvertise", options.client_advertise);
-      !wrong.empty()) {
-    return wrong;
-  }
-  if (std::string wrong = CheckAdvertised("Cluster.Advertise", options.cluster.advertise);
-      !wrong.empty()) {
-    return wrong;
-  }
-  if (std::string wrong = CheckAdvertised("Websocket.Advertise", options.websocket.advertise);
-      !wrong.empty()) {
-    return wrong;
-  }
-  if (std::string wrong = CheckAdvertised("LeafNode.Advertise", options.leafnodes.advertise);
-      !wrong.empty()) {
-    return wrong;
+  for (const std::string& wrong :
+       {CheckAdvertised("ClientAdvertise", options.client_advertise),
+        CheckAdvertised("Cluster.Advertise", options.cluster.advertise),
+        CheckAdvertised("Gateway.Advertise", options.gateway.advertise),
+        CheckAdvertised("Websocket.Advertise", options.websocket.advertise),
+        CheckAdvertised("LeafNode.Advertise", options.leafnodes.advertise),
+        CheckCertificateLogins(options)}) {
+    if (!wrong.empty()) return wrong;
   }
   const int64_t now = base::UnixNanoseconds() / 1'000'000'000;
   if (std::string wrong = CheckOperatorMode(config, running, now); !wrong.empty()) return wrong;
   if (std::string wrong = CheckLeafNodes(config); !wrong.empty()) return wrong;
+  if (std::string wrong = CheckGateway(config); !wrong.empty()) return wrong;
   if (std::string wrong = CheckCluster(options.cluster); !wrong.empty()) return wrong;
   if (std::string wrong = CheckMqtt(options); !wrong.empty()) return wrong;
   if (std::string wrong = CheckSystemAccount(config); !wrong.empty()) return wrong;

@@ -43,6 +43,7 @@ Options Finish(const Parsed& parsed) {
   const Options defaults;
   Options options = parsed.options;
   FinishCluster(parsed, options.cluster);
+  if (options.cluster.name.empty()) options.cluster.name = options.gateway.name;
   FinishAccess(parsed, options.access);
   options.tls.enabled = parsed.tls.value_or(options.tls.enabled || parsed.implies_tls);
   // Where there is a pool, the system account has a route of its own.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/advertised_address.h"
+#include "base/go_text.h"
 #include "base/net_address.h"
 #include "base/url.h"
 #include "delivery/accounts.h"
@@ -127,6 +128,27 @@ absl::Status ReadRemoteCertificates(const LeafOptions& leaves, Secrets secrets,
   return absl::OkStatus();
 }
 
+absl::Status ReadGatewayCertificates(const GatewayOptions& gateway, Secrets secrets,
+                                     const TlsPointer& of_block, std::vector<TlsPointer>& read) {
+  std::vector<TlsPointer> made;
+  for (const RemoteGatewayOptions& remote : gateway.remotes) {
+    if (!remote.tls.enabled) {
+      read.push_back(of_block);
+      continue;
+    }
+    TlsOptions tls = remote.tls;
+    // As in the reference, the pins of the block apply to every link.
+    if (tls.pinned_certs.empty()) tls.pinned_certs = gateway.tls.pinned_certs;
+    const absl::StatusOr<TlsPointer> own = ContextForDialing(std::move(tls), secrets, made);
+    if (!own.ok()) {
+      return absl::InvalidArgumentError("TLS of gateway " + base::GoQuote(remote.name) + ": " +
+                                        std::string(own.status().message()));
+    }
+    read.push_back(*own);
+  }
+  return absl::OkStatus();
+}
+
 // At a reload the answer may be there already.
 absl::Status ShowStaple(const transport::TlsContext& context, const StaplingOptions& options,
                         const TlsPointer& before) {
@@ -154,12 +176,13 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   monitor.verify_optional = false;
   monitor.pinned_certs.clear();
   const Secrets secrets = options.upgrade_keeps_tls ? Secrets::kCaptured : Secrets::kNotCaptured;
-  TlsPointer read[6];
-  const TlsOptions* const wanted[6] = {&options.tls, &options.websocket.tls, &options.cluster.tls,
-                                       &monitor,     &options.leafnodes.tls, &options.mqtt.tls};
-  const TlsPointer* const before[6] = {&listeners.tls, &listeners.websocket_tls,
-                                       nullptr,        &listeners.monitor_tls,
-                                       nullptr,        &listeners.mqtt_tls};
+  TlsPointer read[7];
+  const TlsOptions* const wanted[7] = {
+      &options.tls,           &options.websocket.tls, &options.cluster.tls, &monitor,
+      &options.leafnodes.tls, &options.mqtt.tls,      &options.gateway.tls};
+  const TlsPointer* const before[7] = {
+      &listeners.tls, &listeners.websocket_tls, nullptr, &listeners.monitor_tls,
+      nullptr,        &listeners.mqtt_tls,      nullptr};
   for (size_t i = 0; i < std::size(wanted); ++i) {
     if (!wanted[i]->enabled) continue;
     auto context = transport::TlsContext::Create(
@@ -176,6 +199,12 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   if (absl::Status status = ReadRemoteCertificates(options.leafnodes, secrets, remotes);
       !status.ok())
     return status;
+  std::vector<TlsPointer> gateways;
+  if (absl::Status status = ReadGatewayCertificates(options.gateway, secrets, read[6], gateways);
+      !status.ok())
+    return status;
+  listeners.gateway_tls = std::move(read[6]);
+  listeners.remote_gateway_tls = std::move(gateways);
   listeners.tls = std::move(read[0]);
   listeners.websocket_tls = std::move(read[1]);
   listeners.route_tls = std::move(read[2]);
