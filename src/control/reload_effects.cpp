@@ -11,6 +11,7 @@
 #include "base/go_text.h"
 #include "cluster/peers.h"
 #include "config/adjustments.h"
+#include "config/gateway_rules.h"
 #include "config/leaf_reload.h"
 #include "config/validate.h"
 
@@ -36,8 +37,9 @@ void ReloadEffects::Perform(const Reloader::Next& next) {
     if (change.key == "ports_file_dir") move_ports_file_(next.options.ports_file_dir);
     if (change.key == "pid_file") MovePidFile(next.options.pid_file);
     if (change.key == "proxies") LogProxies(change);
-    for (const std::string& line : config::LeafReloadLines(change)) {
-      shared_.log.Write(base::LogLevel::kInfo, line);
+    for (const auto& lines :
+         {config::GatewayReloadLines(change), config::LeafReloadLines(change)}) {
+      for (const std::string& line : lines) shared_.log.Write(base::LogLevel::kInfo, line);
     }
     if (!change.line.empty()) LOG_INFO(shared_.log, "%s", change.line.c_str());
   }
