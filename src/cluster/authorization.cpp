@@ -2,6 +2,7 @@
 
 #include "base/go_text.h"
 #include "base/secret.h"
+#include "cluster/certificate_login.h"
 
 namespace martlet::cluster {
 
@@ -9,6 +10,18 @@ using base::SameSecret;
 
 bool Authorization::Check(Link& link) {
   const Settings& settings = core_.settings();
+  TlsOptions tls;
+  tls.maps_to_user = settings.maps_certificates;
+  tls.checks_known_urls = settings.checks_known_urls;
+  if (LogsInByCertificate(tls)) {
+    const bool right = IsCertificateAuthorized(tls, link.tls.get(), settings.user, settings.routes);
+    if (!right && link.tls != nullptr && !link.tls->certificates.empty()) {
+      const std::string& subject = link.tls->certificates.front().short_subject;
+      core_.Say(base::LogLevel::kDebug, link,
+                "User in cert [" + base::GoQuote(subject) + "], not found");
+    }
+    return Decide(link, right);
+  }
   if (settings.user.empty()) return Decide(link, true);
   const bool user_is_right = SameSecret(link.user, settings.user);
   if (!settings.password_is_hashed) {

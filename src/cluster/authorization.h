@@ -1,4 +1,4 @@
-// Checks the user and password of servers that connect.
+// Checks the user and password, or the certificate, of servers that connect.
 #pragma once
 
 #include <cstdint>

@@ -84,6 +84,9 @@ struct Settings {
   std::string user;  // cluster authorization; empty: none
   std::string password;
   bool password_is_hashed = false;  // with bcrypt
+  // With either of these, the certificate is the login: see certificate_login.h.
+  bool maps_certificates = false;
+  bool checks_known_urls = false;
   std::chrono::milliseconds auth_timeout{2000};
   proto::SubjectLists import;
   proto::SubjectLists exports;

@@ -44,6 +44,36 @@ proto::RouteInfo ImportInfo(handover::Reader& in) {
   return {};
 }
 
+void ExportCertificateNames(const proto::TlsFacts* facts, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  if (facts == nullptr || facts->certificates.empty()) return;
+  const proto::TlsFacts::Certificate& certificate = facts->certificates.front();
+  out.Text(certificate.short_subject);
+  for (const auto* names : {&certificate.emails, &certificate.dns_names, &certificate.uris}) {
+    out.Texts(*names);
+  }
+  const handover::Writer::Group attributes(out);
+  for (const proto::TlsFacts::Attribute& attribute : certificate.attributes) {
+    out.Text(attribute.type);
+    out.Text(attribute.value);
+  }
+}
+
+std::shared_ptr<const proto::TlsFacts> ImportCertificateNames(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  if (!fields.more()) return nullptr;
+  auto facts = std::make_shared<proto::TlsFacts>();
+  proto::TlsFacts::Certificate& certificate = facts->certificates.emplace_back();
+  certificate.short_subject = fields.Text();
+  for (auto* names : {&certificate.emails, &certificate.dns_names, &certificate.uris}) {
+    *names = fields.Texts();
+  }
+  for (handover::Reader all = fields.Group(); all.more();) {
+    certificate.attributes.push_back({std::string(all.Text()), std::string(all.Text())});
+  }
+  return facts;
+}
+
 uint64_t TimeShift::Read(handover::Reader& in) const {
   constexpr uint64_t kAheadMaxMs = uint64_t{1} << 40U;  // so that no sum overflows
   const uint64_t time_ms = in.Number();

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "base/url.h"
 #include "handover/fields.h"
 #include "proto/route_info.h"
+#include "proto/tls_facts.h"
 
 namespace martlet::cluster {
 
@@ -15,6 +17,11 @@ base::Url ImportUrl(handover::Reader& in);
 /// As the JSON of the wire, which all versions read.
 void ExportInfo(const proto::RouteInfo& info, handover::Writer& out);
 proto::RouteInfo ImportInfo(handover::Reader& in);
+
+/// As much of the peer's certificate as IsCertificateAuthorized() needs at a later reload. Null:
+/// there is none, or the release that wrote the record did not keep it.
+void ExportCertificateNames(const proto::TlsFacts* facts, handover::Writer& out);
+std::shared_ptr<const proto::TlsFacts> ImportCertificateNames(handover::Reader& in);
 
 /// Moves exported times to the clock of the importing process. That clock leaves out the time
 /// during which its process stood still, so the two need not agree. A value.

@@ -40,7 +40,7 @@ void Handshake::BeginAccepted(LinkId id, const Endpoint& remote) {
   // Whoever connects and says nothing must not keep out those who would. The reference has no such
   // limit but that of its file descriptors.
   if (Link* oldest = core_.links().StrangerBeyond(kStrangersMax)) OnTimeout(*oldest);
-  if (settings.user.empty()) return;
+  if (settings.user.empty() && !settings.maps_certificates && !settings.checks_known_urls) return;
   const auto patience = static_cast<uint64_t>(settings.auth_timeout.count());
   core_.links().alarms().Set({Links::Due::kAuthentication, id}, core_.now_ms() + patience);
 }

@@ -66,8 +66,11 @@ void Link::Export(handover::Writer& out) const {
     const handover::Writer::Group flags(out);
     for (const auto flag : kExportedFlags) out.Flag(this->*flag);
   }
-  const handover::Writer::Group texts(out);
-  for (const auto text : kExportedTexts) out.Text(this->*text);
+  {
+    const handover::Writer::Group texts(out);
+    for (const auto text : kExportedTexts) out.Text(this->*text);
+  }
+  ExportCertificateNames(tls.get(), out);
 }
 
 void Link::Import(handover::Reader& in, const TimeShift& times) {
@@ -88,6 +91,7 @@ void Link::Import(handover::Reader& in, const TimeShift& times) {
   for (const auto flag : kExportedFlags) this->*flag = flags.Flag();
   handover::Reader texts = fields.Group();
   for (const auto text : kExportedTexts) this->*text = texts.Text();
+  tls = ImportCertificateNames(fields);
   if (account.empty() ? slot < 0 || slot >= Peer::kPoolMax : slot != -1) {
     in.Fail("a route has an invalid slot");
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -63,6 +64,7 @@ struct Link {
   bool follows_round_trip = false;
   std::string user;
   std::string password;
+  std::shared_ptr<const proto::TlsFacts> tls;  // of an accepted one; null: none
   std::optional<proto::RouteConnect> connect;  // until the peer is authorized
   uint64_t check = 0;                          // the pending CheckPassword, or 0
 

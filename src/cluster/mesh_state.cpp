@@ -114,7 +114,10 @@ void Mesh::State::On(const Accepted& event) {
 }
 
 void Mesh::State::On(const ConnectCame& event) {
-  if (Link* link = core_.links().FindOpen(event.link)) handshake_.OnConnect(*link, event.connect);
+  Link* link = core_.links().FindOpen(event.link);
+  if (link == nullptr) return;
+  if (event.tls != nullptr) link->tls = event.tls;
+  handshake_.OnConnect(*link, event.connect);
 }
 
 void Mesh::State::On(const PasswordChecked& event) {
@@ -311,7 +314,9 @@ void Mesh::State::Reload(Settings new_settings) {
   if (settings.compression.mode != before.compression.mode) compression_.Reload();
   CloseRemovedRoutes(before);
   isolation_.Reload(before);
-  if (settings.user != before.user || settings.password != before.password) {
+  if (settings.user != before.user || settings.password != before.password ||
+      settings.maps_certificates != before.maps_certificates || settings.checks_known_urls ||
+      before.checks_known_urls) {
     handshake_.ReloadAuthorization();
   }
   if (settings.import != before.import || settings.exports != before.exports) ReloadPermissions();

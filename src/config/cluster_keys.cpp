@@ -189,10 +189,6 @@ void ReadCluster(const Entry& entry, Config& config) {
   }
   config.cluster.given = true;
   ReadBlock<Cluster>(kClusterKeys, *map, config.cluster, entry.reading);
-  const std::optional<Tls>& tls = config.cluster.tls;
-  if (tls && (tls->verify_and_map || tls->check_known_urls)) {
-    entry.Needs("authorization of servers by their certificates");
-  }
   config.options.cluster = OptionsOf(config.cluster);
 }
 

@@ -72,6 +72,8 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.user = from.user;
   settings.password = from.password;
   settings.password_is_hashed = auth::IsBcrypt(from.password);
+  settings.maps_certificates = from.tls.maps_to_user;
+  settings.checks_known_urls = from.tls.checks_known_urls;
   settings.auth_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(from.auth_timeout);
   settings.import = ListsOf(from.import);
   settings.exports = ListsOf(from.exports);

@@ -84,6 +84,7 @@ bool RouteConnection::OnHandshake() {
 void RouteConnection::OnSecured(proto::TlsFacts tls) {
   handshake_timer_.Disarm();
   if (!tls.certificates.empty()) peer_key_ = tls.certificates.front().spki_sha256;
+  if (!dialed_) tls_ = std::make_shared<const proto::TlsFacts>(tls);
   if (!session_.Logs(base::LogLevel::kDebug)) return;
   session_.Log(base::LogLevel::kDebug, "TLS handshake complete");
   session_.Log(base::LogLevel::kDebug,
@@ -105,7 +106,7 @@ void RouteConnection::LogEnd(const transport::Layer::End& end) {
 void RouteConnection::Tell(cluster::Event event) { shard_.routes().Tell(std::move(event)); }
 
 void RouteConnection::OnRouteConnect(proto::RouteConnect connect) {
-  Tell(cluster::ConnectCame{link(), std::move(connect)});
+  Tell(cluster::ConnectCame{link(), std::move(connect), std::move(tls_)});
 }
 
 void RouteConnection::OnRouteInfo(proto::RouteInfo info) {

@@ -1,6 +1,7 @@
 // A connection to another server of the cluster.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -56,6 +57,7 @@ class RouteConnection final : public Connection,
   const bool dialed_;
   std::string dialed_host_;  // can be empty after an upgrade
   std::string peer_key_;
+  std::shared_ptr<const proto::TlsFacts> tls_;  // until the CONNECT has been passed on
   base::Timer handshake_timer_ = base::Timer::Bind<&RouteConnection::OnHandshakeTimeout>(this);
 };
 
