@@ -41,6 +41,13 @@ struct OcspPeerOptions {
   friend bool operator==(const OcspPeerOptions&, const OcspPeerOptions&) = default;
 };
 
+/// The key `ocsp_cache`: the responses that `ocsp_peer` keeps in memory.
+struct OcspCacheOptions {
+  bool enabled = true;            // type: local
+  bool preserve_revoked = false;  // preserve_revoked; a revocation is kept after it has expired
+  friend bool operator==(const OcspCacheOptions&, const OcspCacheOptions&) = default;
+};
+
 /// A block `tls` for a port on which others connect. The comment of each member names its key.
 struct TlsOptions {
   struct Pair {
@@ -574,6 +581,7 @@ struct Options {
   bool upgrade_keeps_tls = true;  // upgrade_keeps_tls; no effect on an embedded server
   MqttOptions mqtt;
   GatewayOptions gateway;
+  OcspCacheOptions ocsp_cache;
 };
 
 }  // namespace martlet

@@ -73,6 +73,7 @@ struct Listeners {
   std::vector<std::string> leaf_urls;
   TlsPointer gateway_tls;                      // for the port, and for clusters learnt by gossip
   std::vector<TlsPointer> remote_gateway_tls;  // as `gateway.remotes`; null: without TLS
+  std::shared_ptr<transport::OcspCache> ocsp_cache;  // of all these; a reload passes it on
 };
 
 /// Reads the certificates for all ports and remotes. Fails with a text in the reference's words,

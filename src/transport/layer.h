@@ -8,10 +8,12 @@
 #include <string>
 #include <string_view>
 #include <sys/uio.h>
+#include <vector>
 
 #include <absl/functional/function_ref.h>
 
 #include "base/log.h"
+#include "base/log_line.h"
 #include "handover/features.h"
 #include "handover/fields.h"
 #include "proto/close_reason.h"
@@ -46,6 +48,11 @@ class Layer {
     virtual ~Task() = default;
     /// On any thread.
     virtual void Run() = 0;
+    /// Names the other machine for which Run() waits, perhaps for seconds. Empty: it only computes.
+    /// Such a task comes back without having run if too many others wait already.
+    virtual std::string_view awaited() const { return {}; }
+
+    std::vector<base::LogNotice> notices;  // for the server's log, after Run()
   };
   /// Returns the task that must run before the layer can continue, or null. Call it after Open(),
   /// Decode() and Finish(). Input is kept until Finish().

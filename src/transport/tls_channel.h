@@ -16,6 +16,8 @@
 
 namespace martlet::transport {
 
+class OcspPeerCheck;
+
 /// Thread: its connection's.
 class TlsChannel {
  public:
@@ -48,6 +50,8 @@ class TlsChannel {
   bool is_open() const;
   /// The negotiated parameters.
   proto::TlsFacts Facts() const;
+  /// The check of the peer that `ocsp_peer` asks for. Null: none. REQUIRES: is_open().
+  std::unique_ptr<OcspPeerCheck> NewOcspCheck() const;
 
   /// Whether a TlsRecordLayer could go on with it: see TlsContext::Secrets.
   bool is_exportable() const;

@@ -179,10 +179,11 @@ OpensslPtr<SSL> TlsContext::State::NewConnection(PeerCheck& peer) const {
   return ssl;
 }
 
-absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options,
-                                                                     Secrets secrets) {
+absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(
+    const TlsOptions& options, Secrets secrets, std::shared_ptr<OcspCache> ocsp_cache) {
   auto state = std::make_unique<State>();
   state->options = options;
+  state->ocsp_cache = std::move(ocsp_cache);
   for (const TlsOptions::Pair& files : options.certificates) {
     auto pair = ReadKeyPair(files);
     if (!pair.ok()) {

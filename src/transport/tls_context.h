@@ -14,6 +14,8 @@ namespace martlet::transport {
 /// waits for an OCSP responder. It has an effect only before the first use of OpenSSL.
 void KeepOpensslAtExit();
 
+class OcspCache;
+
 /// Read once, and shared by all connections of the port. Never changes; a reload creates another
 /// one.
 ///
@@ -25,9 +27,11 @@ class TlsContext {
   enum class Secrets : uint8_t { kNotCaptured, kCaptured };
 
   /// Reads the files in `options`. The errors are in the reference's words. Without a `ca_file`,
-  /// `verify` and `verify_optional` load the system's authorities.
+  /// `verify` and `verify_optional` load the system's authorities. `ocsp_peer` keeps responses in
+  /// `ocsp_cache`, unless that is null.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(
-      const TlsOptions& options, Secrets secrets = Secrets::kNotCaptured);
+      const TlsOptions& options, Secrets secrets = Secrets::kNotCaptured,
+      std::shared_ptr<OcspCache> ocsp_cache = nullptr);
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;

@@ -28,6 +28,7 @@ struct TlsContext::State {
   TlsOptions options;
   OpensslPtr<SSL_CTX> context;
   std::vector<KeyPair> pairs;
+  std::shared_ptr<OcspCache> ocsp_cache;  // null: none
 
   // Of the first certificate: see stapling.h. Read by handshakes on any thread.
   std::mutex staple_mutex;

@@ -35,6 +35,8 @@ class TlsHost {
 ///   waiting: the same, but nothing is sent: TLS comes first. EndWaiting() makes it a greeting.
 ///   dialing ──Open()──> handshake: this side has connected to a server
 ///
+/// With `ocsp_peer`, the handshake lasts until the responders have been heard.
+///
 /// Source: docs/internals/spec/tls-and-websocket.md section 1.2.
 class TlsLayer final : public Layer {
  public:
