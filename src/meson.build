@@ -18,6 +18,7 @@ subdir('host')
 subdir('auth')
 subdir('accounts')
 subdir('leaf')
+subdir('gateway')
 subdir('resolver')
 subdir('config')
 subdir('ops')
@@ -26,11 +27,11 @@ subdir('monitor')
 # Folders that are cold throughout. As one block they instantiate the templates that they share only once.
 management_needs = [auth_dep, base_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
 management_lib = static_library('management',
-  accounts_sources, cluster_sources, config_sources, host_sources, leaf_sources, monitor_sources, ops_sources,
-  resolver_sources, handover_process_sources,
+  accounts_sources, cluster_sources, config_sources, gateway_sources, host_sources, leaf_sources, monitor_sources,
+  ops_sources, resolver_sources, handover_process_sources,
   override_options: cold_options + one_block,
   dependencies: [precompiled_dep, management_needs])
-foreach folder : ['accounts', 'cluster', 'config', 'host', 'leaf', 'monitor', 'ops', 'resolver']
+foreach folder : ['accounts', 'cluster', 'config', 'gateway', 'host', 'leaf', 'monitor', 'ops', 'resolver']
   set_variable(folder + '_dep', declare_dependency(link_with: management_lib, dependencies: management_needs))
 endforeach
 

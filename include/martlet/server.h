@@ -36,6 +36,7 @@ struct BoundPorts {
   int monitor = 0;
   int leafnodes = 0;
   int mqtt = 0;
+  int gateway = 0;
 };
 
 /// kFatal means that the server ends. The process does not.

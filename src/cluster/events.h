@@ -75,6 +75,7 @@ struct Settings {
   std::vector<std::string> client_urls;     // own, host:port, as announced to clients
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
   std::string leaf_url;                     // the same for leaf nodes; empty: none is announced
+  std::string gateway_url;                  // the same for other clusters
   bool tls = false;                         // between servers
   bool no_advertise = false;
   int64_t connect_retries = 0;

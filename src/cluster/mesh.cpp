@@ -68,6 +68,20 @@ void Mesh::Resume(uint64_t now_ms, Actions& out) {
   state_->End();
 }
 
+Neighbourhood Mesh::neighbourhood() const {
+  Neighbourhood all = {.members = {}, .relays_streams = state_->stream_host().relays()};
+  for (const auto& [id, peer] : state_->core().peers().all()) {
+    if (!peer.known()) continue;
+    all.members.push_back({.route = peer.AnyLink(),
+                           .name = peer.info.server_name,
+                           .gateway_url = peer.info.gateway_url,
+                           .has_store = peer.info.martlet_store == proto::kStorePresent});
+  }
+  return all;
+}
+
+std::vector<GatewayNews> Mesh::TakeGatewayNews() { return state_->TakeGatewayNews(); }
+
 const std::string& Mesh::cluster_name() const { return state_->core().settings().name; }
 size_t Mesh::links() const { return state_->core().peers().links(); }
 size_t Mesh::remotes() const { return state_->core().peers().known(); }

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "cluster/events.h"
+#include "cluster/neighbourhood.h"
 #include "handover/fields.h"
 #include "proto/member_view.h"
 
@@ -78,6 +79,11 @@ class Mesh {
   /// Instead of Start(), after Import(). It repeats what the mesh has told clients and JetStream,
   /// but no action of a link.
   void Resume(uint64_t now_ms, Actions& out);
+
+  // For gateways. Each call above can change both.
+  Neighbourhood neighbourhood() const;
+  /// Removes the gossip about other clusters and returns it.
+  std::vector<GatewayNews> TakeGatewayNews();
 
   // For the monitor and log lines.
   const std::string& cluster_name() const;

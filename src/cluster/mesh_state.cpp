@@ -153,13 +153,22 @@ void Mesh::State::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   if (!info.martlet_streams.empty() || !info.martlet_notice.empty()) {
     return stream_host_.OnInfo(link, info);
   }
-  if (!info.gateway.empty()) {
-    return core_.Say(LogLevel::kError, "Received information about gateway " +
-                                           base::GoQuote(info.gateway) + " from " + link.peer_id +
-                                           ", but gateway is not configured");
-  }
+  if (!info.gateway.empty()) return OnGatewayNews(link, info);
   if (info.server_id == link.peer_id) return OnPeerChanged(link, info);
   if (!gossip_.Learn(link, info)) closer_.Close(link, CloseReason::kClusterNameConflict);
+}
+
+void Mesh::State::OnGatewayNews(const Link& link, const proto::RouteInfo& info) {
+  if (core_.settings().gateway_url.empty()) {
+    core_.Say(LogLevel::kError, "Received information about gateway " +
+                                    base::GoQuote(info.gateway) + " from " + link.peer_id +
+                                    ", but gateway is not configured");
+  } else if (info.gateway_cmd != proto::kGatewayGossip) {
+    core_.Say(LogLevel::kError, "Unknown command " + std::to_string(info.gateway_cmd) +
+                                    " from server " + link.peer_id);
+  } else {
+    gateway_news_.push_back({info.gateway, info.gateway_urls});
+  }
 }
 
 /// The peer tells of itself.
@@ -180,6 +189,7 @@ void Mesh::State::OnPeerChanged(Link& link, const proto::RouteInfo& info) {
 
 /// A reload there may have changed them.
 void Mesh::State::LearnAddresses(Link& link, Peer& peer, const proto::RouteInfo& info) {
+  peer.info.gateway_url = info.gateway_url;
   if (info.host != peer.info.host || info.port != peer.info.port) {
     peer.info.host = info.host;
     peer.info.port = info.port;
@@ -325,7 +335,8 @@ void Mesh::State::Reload(Settings new_settings) {
   const bool for_clients = settings.client_urls != before.client_urls;
   if (for_clients) urls_.OnOwnChanged();
   if (for_clients || settings.advertise_host != before.advertise_host ||
-      settings.advertise_port != before.advertise_port) {
+      settings.advertise_port != before.advertise_port ||
+      settings.gateway_url != before.gateway_url) {
     gossip_.TellOwnInfo(false);
   }
   accounts_.Reload(before);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "cluster/advertised_urls.h"
 #include "cluster/cluster_name.h"
@@ -70,12 +72,14 @@ class Mesh::State {
   const MembershipAudit& audit() const { return audit_; }
   const RouteFailures& failures() const { return failures_; }
   const StreamHost& stream_host() const { return stream_host_; }
+  std::vector<GatewayNews> TakeGatewayNews() { return std::exchange(gateway_news_, {}); }
 
  private:
   friend class MeshSurgery;
 
   void OnFirstInfo(Link& link, const proto::RouteInfo& info);
   void OnLaterInfo(Link& link, const proto::RouteInfo& info);
+  void OnGatewayNews(const Link& link, const proto::RouteInfo& info);
   void OnPeerChanged(Link& link, const proto::RouteInfo& info);
   void LearnAddresses(Link& link, Peer& peer, const proto::RouteInfo& info);
   void Admit(Link& link);
@@ -104,6 +108,7 @@ class Mesh::State {
   Isolation isolation_;
   MeshReadiness readiness_;
   StreamHost stream_host_;
+  std::vector<GatewayNews> gateway_news_;  // the caller takes it after each event
 };
 
 }  // namespace martlet::cluster

@@ -41,6 +41,7 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
   }
   if (!settings.leaf_url.empty() && !extras.hides_leaf_port)
     info.leafnode_urls = {settings.leaf_url};
+  info.gateway_url = settings.gateway_url;
   info.lnoc = info.lnocu = info.ln = true;
   info.import = settings.import;
   info.exports = settings.exports;

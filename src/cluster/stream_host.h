@@ -45,6 +45,8 @@ class StreamHost {
   uint64_t NextTimer() const;
 
   StreamHostView view() const;
+  /// Whether the JetStream of this cluster is that of nats-servers.
+  bool relays() const { return relay_.on; }
 
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);

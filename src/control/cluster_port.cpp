@@ -12,15 +12,12 @@
 #include "base/net_address.h"
 
 namespace martlet::control {
-namespace {
 
-cluster::PasswordChecked Check(const cluster::CheckPassword& question) {
+cluster::PasswordChecked CheckServerPassword(const cluster::CheckPassword& question) {
   return {.link = question.link,
           .check = question.check,
           .right = auth::MatchesBcrypt(question.password, question.hash)};
 }
-
-}  // namespace
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
                          delivery::ShardOutbox& outbox, base::UniqueFd listen_fd,
@@ -41,7 +38,7 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                   .connected = [this](const cluster::Connect& action,
                                       base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
-      passwords_("passwords", Check),
+      passwords_("passwords", CheckServerPassword),
       links_(shared.placement.open_shards()),
       sorter_(timers, {.route = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
                        .raft = [this](base::UniqueFd fd,
@@ -293,11 +290,16 @@ void ClusterPort::PerformAll() {
       std::visit(Performer{*this}, action);
     }
   }
+  if (changed_ && !stopping_) changed_();
   const uint64_t due = mesh_.NextTimer();
   timer_.Disarm();
   if (due == UINT64_MAX || stopping_) return;
   const uint64_t now = timers_.now();
   timers_.Arm(timer_, due > now ? due - now : 0);
+}
+
+void ClusterPort::Send(cluster::LinkId link, std::string bytes) {
+  Forward(link, cluster::Send{.link = link, .bytes = std::move(bytes)});
 }
 
 void ClusterPort::Forward(cluster::LinkId link, cluster::Action action) {

@@ -22,6 +22,9 @@
 
 namespace martlet::control {
 
+/// Slow: for a Worker.
+cluster::PasswordChecked CheckServerPassword(const cluster::CheckPassword& question);
+
 /// Accepts and opens routes, hands their sockets to the shards, and carries events and actions
 /// between the shards and the mesh.
 ///
@@ -66,6 +69,12 @@ class ClusterPort {
   void Import(handover::Reader& in);
   int listen_fd() const { return listen_fd_.get(); }
 
+  // For gateways.
+  /// Calls `changed` whenever the mesh has handled something.
+  void Watch(std::function<void()> changed) { changed_ = std::move(changed); }
+  std::vector<cluster::GatewayNews> TakeGatewayNews() { return mesh_.TakeGatewayNews(); }
+  void Send(cluster::LinkId link, std::string bytes);
+
   const cluster::Mesh& mesh() const { return mesh_; }
   uint16_t port() const { return settings_.port; }
   const cluster::Settings& settings() const { return settings_; }
@@ -103,6 +112,7 @@ class ClusterPort {
   const TellClients tell_clients_;
   const Rename rename_;
   const MeshStands mesh_stands_;
+  std::function<void()> changed_;
   cluster::Mesh mesh_;
   Connector connector_;
   Worker<cluster::CheckPassword, cluster::PasswordChecked> passwords_;

@@ -147,6 +147,8 @@ bool ControlShard::Run() {
   if (monitor_ != nullptr) monitor_->Open();
   if (cluster_start_.fd) MakeCluster();
   if (cluster_ != nullptr) OpenCluster();
+  if (sockets_.gateway) MakeGateways();
+  if (gateways_ != nullptr) gateways_->Open();
   leaves_->Configure(options());
   PublishState();
   watchdog_.Start(watchdog_ms_);
@@ -227,7 +229,9 @@ void ControlShard::RequestPulses() {
 bool ControlShard::ended() const {
   return shards_stopped_ == shared_.interconnect.shards() && passwords_->closed() &&
          layer_tasks_->closed() && stapler_->closed() && resolver_->closed() && leaves_->closed() &&
-         (monitor_ == nullptr || monitor_->closed()) && (cluster_ == nullptr || cluster_->closed());
+         (monitor_ == nullptr || monitor_->closed()) &&
+         (cluster_ == nullptr || cluster_->closed()) &&
+         (gateways_ == nullptr || gateways_->closed());
 }
 
 void ControlShard::Turn() {
@@ -239,6 +243,7 @@ void ControlShard::Turn() {
   PublishAndWake();
   if (monitor_ != nullptr) monitor_->Reap();
   if (cluster_ != nullptr) cluster_->Reap();
+  if (gateways_ != nullptr) gateways_->Reap();
   leaves_->Reap();
 }
 
@@ -375,6 +380,7 @@ void ControlShard::OnClientsGone() {
     }
   }
   if (shards_without_clients_ < shared_.interconnect.shards()) return;
+  if (gateways_ != nullptr) gateways_->Stop();
   if (cluster_ != nullptr) cluster_->Stop();
   TellAll(RecordKind::kStopRoutes);
 }
@@ -417,14 +423,28 @@ void ControlShard::TellRemotes() {
 }
 
 void ControlShard::MakeCluster() {
-  cluster::Settings of_mesh =
-      SettingsOf(settings(), cluster_start_.name, cluster_start_.dynamic, cluster_start_.port);
+  cluster::Settings of_mesh = MeshSettings(cluster_start_.name, cluster_start_.dynamic);
   of_mesh.streams = cluster_start_.streams;
   cluster_ = std::make_unique<ClusterPort>(
       shared_, *loop_, timers_, outbox_, std::move(cluster_start_.fd), std::move(of_mesh),
       [this](const cluster::TellClients& told) { OnClientUrls(told); },
       [this](const std::string& name) { OnRename(name); }, [this] { LetClientsIn(); });
   inquiries_->ShowCluster(*cluster_);
+}
+
+cluster::Settings ControlShard::MeshSettings(const std::string& name, bool dynamic) const {
+  cluster::Settings of_mesh = SettingsOf(settings(), name, dynamic, cluster_start_.port);
+  if (sockets_.gateway_port == 0) return of_mesh;
+  const cluster::Endpoint address = GatewayAddress(options().gateway, sockets_.gateway_port);
+  of_mesh.gateway_url = base::JoinHostPort(address.ip, address.port);
+  return of_mesh;
+}
+
+void ControlShard::MakeGateways() {
+  gateways_ =
+      std::make_unique<GatewayPort>(shared_, *loop_, timers_, outbox_, std::move(sockets_.gateway),
+                                    sockets_.gateway_port, settings(), cluster_.get());
+  inquiries_->ShowGateways(*gateways_);
 }
 
 void ControlShard::OnClientUrls(const cluster::TellClients& told) {
@@ -442,8 +462,8 @@ void ControlShard::OnRename(const std::string& name) {
 void ControlShard::ReloadCluster(const Reloader::Next& next) {
   const std::string& configured = next.options.cluster.name;
   const bool keeps = configured.empty();
-  cluster_->Reload(SettingsOf(settings(), keeps ? cluster_->mesh().cluster_name() : configured,
-                              keeps && cluster_->settings().name_dynamic, cluster_start_.port));
+  cluster_->Reload(MeshSettings(keeps ? cluster_->mesh().cluster_name() : configured,
+                                keeps && cluster_->settings().name_dynamic));
 }
 
 void ControlShard::Reload() {
@@ -494,6 +514,7 @@ void ControlShard::FinishReload() {
   inquiries_->ShowConfig(settings(), reloading_->digest);
   stapler_->Watch(settings());
   if (cluster_ != nullptr) ReloadCluster(*reloading_);
+  if (gateways_ != nullptr) gateways_->Reload(settings());
   reload_effects_.Perform(*reloading_);
   if (upgrader_ != nullptr) upgrader_->SetFiles(std::move(reloading_->files));
   reloading_.reset();
@@ -571,6 +592,8 @@ void ControlShard::OnRecord(std::span<const char> record) {
     case RecordKind::kRouteEvent:
       cluster_->OnEvent(delivery::DecodePlain<shard::RouteEventRecord>(record));
       return TellRemotes();
+    case RecordKind::kGatewayEvent:
+      return gateways_->OnEvent(delivery::DecodePlain<shard::GatewayEventRecord>(record));
     default:
       CHECK(false);
   }

@@ -17,6 +17,7 @@
 #include "control/account_rollout.h"
 #include "control/cluster_port.h"
 #include "control/embedder.h"
+#include "control/gateway_port.h"
 #include "control/lame_duck.h"
 #include "control/layer_tasks.h"
 #include "control/leaf_port.h"
@@ -77,6 +78,8 @@ struct Sockets {
   session::PerListener<ListenerSocket> listeners;
   base::UniqueFd monitor;               // -1: there is no such port
   base::UniqueFd published_state = {};  // of the binary before an upgrade; -1: there was none
+  base::UniqueFd gateway = {};          // it listens; -1: there is no such port
+  uint16_t gateway_port = 0;            // bound
 };
 
 /// Runs the server from "ready" to its end, on its own loop. It serves no clients and never blocks
@@ -138,6 +141,8 @@ class ControlShard {
   void ReportReload(const absl::Status& result);
   void MakeCluster();
   void OpenCluster();
+  void MakeGateways();
+  cluster::Settings MeshSettings(const std::string& name, bool dynamic) const;
   void TellRemotes();
   void AwaitMesh();
   void OnMeshTimer();
@@ -181,6 +186,7 @@ class ControlShard {
   ClusterStart cluster_start_;            // its socket until the port takes it
   std::unique_ptr<ClusterPort> cluster_;  // null: the server is in no cluster
   std::unique_ptr<LeafPort> leaves_;
+  std::unique_ptr<GatewayPort> gateways_;  // null: there is no block `gateway`
   const bool awaits_mesh_;
   io::Operation signals_ = io::Operation::Bind<&ControlShard::OnSignals>(this);
 

@@ -16,6 +16,7 @@
 #include "base/timer_wheel.h"
 #include "base/unix_times.h"
 #include "control/cluster_port.h"
+#include "control/gateway_port.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "monitor/endpoints.h"
@@ -81,6 +82,7 @@ class Inquiries {
   const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
+  void ShowGateways(const GatewayPort& gateways) { gateways_ = &gateways; }
   /// `remotes` is called for the pages that show them, until Close().
   void ShowRemotes(std::function<std::vector<monitor::RemoteState>()> remotes) {
     remotes_ = std::move(remotes);
@@ -143,6 +145,7 @@ class Inquiries {
   const session::ServerSettings* settings_;
   JetStreamOptions jetstream_;  // with the defaults filled in
   const ClusterPort* cluster_ = nullptr;
+  const GatewayPort* gateways_ = nullptr;  // null: there is no block `gateway`
   const monitor::UnresolvedNames* unresolved_ = nullptr;
   std::function<std::vector<monitor::RemoteState>()> remotes_;
   std::string config_digest_;

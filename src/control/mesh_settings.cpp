@@ -93,4 +93,31 @@ bool AwaitsMesh(const Options& options) {
   return cluster.port != 0 && !cluster.routes.empty() && cluster.accept_after_mesh.count() > 0;
 }
 
+gateway::Settings GatewaySettingsOf(const session::ServerSettings& server, uint16_t port) {
+  const Options& options = server.options;
+  return {.server_id = server.info.server_id,
+          .server_name = server.info.server_name,
+          .version = server.info.version,
+          .max_payload = options.max_payload_bytes,
+          .headers = options.headers,
+          .options = options.gateway,
+          .address = GatewayAddress(options.gateway, port),
+          .password_is_hashed = auth::IsBcrypt(options.gateway.password),
+          .has_store = options.jetstream.enabled,
+          .has_routes = options.cluster.port != 0 && !options.cluster.routes.empty(),
+          .connect_error_reports = options.connect_error_reports,
+          .reconnect_error_reports = options.reconnect_error_reports};
+}
+
+cluster::Endpoint GatewayAddress(const GatewayOptions& options, uint16_t port) {
+  if (!options.advertise.empty()) {
+    const auto given = base::ParseAdvertisedAddress(options.advertise);
+    if (given.ok())
+      return {given->host, given->port != 0 ? static_cast<uint16_t>(given->port) : port};
+  }
+  if (!base::IsWildcardHost(options.host)) return {options.host, port};
+  const std::vector<std::string> ips = base::GlobalUnicastAddresses();
+  return {ips.empty() ? options.host : ips.front(), port};
+}
+
 }  // namespace martlet::control

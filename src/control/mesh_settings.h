@@ -7,6 +7,7 @@
 #include <martlet/options.h>
 
 #include "cluster/events.h"
+#include "gateway/actions.h"
 #include "session/server_settings.h"
 
 namespace martlet::control {
@@ -19,5 +20,10 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
 /// Whether clients must wait until the configured mesh is complete, or for a maximum time. Until
 /// then their socket is bound but does not listen.
 bool AwaitsMesh(const Options& options);
+
+/// `port` is the bound one.
+gateway::Settings GatewaySettingsOf(const session::ServerSettings& server, uint16_t port);
+/// What this server announces to other clusters. Its `ip` may be a name.
+cluster::Endpoint GatewayAddress(const GatewayOptions& options, uint16_t port);
 
 }  // namespace martlet::control

@@ -46,6 +46,7 @@ void ProcessState::Export(handover::Writer& out) const {
   out.Text(pid_path);
   ExportListeners(listeners, out);
   out.Number(filters);
+  out.Descriptor(gateway);
 }
 
 ProcessState ProcessState::Import(handover::Reader& in) {
@@ -78,6 +79,7 @@ ProcessState ProcessState::Import(handover::Reader& in) {
   }
   // Only a hint for the size of the index, which must not ask for gigabytes.
   state.filters = std::min(fields.Number(), uint64_t{1} << 24U);
+  state.gateway = fields.Descriptor();
   return state;
 }
 

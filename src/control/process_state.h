@@ -36,6 +36,7 @@ struct ProcessState {
   int published_state = -1;
   int pid_file = -1;
   std::string pid_path;
+  int gateway = -1;
 };
 
 }  // namespace martlet::control

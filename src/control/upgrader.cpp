@@ -116,6 +116,7 @@ void Upgrader::Suspend() {
   LOG_DEBUG(control_.shared_.log, "Upgrade: closing the connections that cannot stay");
   control_.leaves_->Suspend();
   if (control_.cluster_ != nullptr) control_.cluster_->Suspend();
+  if (control_.gateways_ != nullptr) control_.gateways_->Suspend();
 }
 
 bool Upgrader::IsIdle() const {
@@ -124,7 +125,8 @@ bool Upgrader::IsIdle() const {
            (control_.monitor_ == nullptr || control_.monitor_->is_idle());
   }
   return control_.resolver_->is_idle() && control_.leaves_->is_idle() &&
-         (control_.cluster_ == nullptr || control_.cluster_->is_idle());
+         (control_.cluster_ == nullptr || control_.cluster_->is_idle()) &&
+         (control_.gateways_ == nullptr || control_.gateways_->is_idle());
 }
 
 std::string Upgrader::DescribeStaying() const {

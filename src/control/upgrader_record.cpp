@@ -72,6 +72,7 @@ void Upgrader::ExportProcess(handover::Writer& out) const {
     state.cluster = control_.cluster_->listen_fd();
     state.is_name_dynamic = control_.cluster_->settings().name_dynamic;
   }
+  if (control_.gateways_ != nullptr) state.gateway = control_.gateways_->listen_fd();
   state.Export(out);
 }
 
@@ -85,8 +86,11 @@ void Upgrader::ExportControl(handover::Writer& out) const {
   control_.system_desk_->Export(out);
   control_.leaves_->Export(out);
   control_.rollout_.Export(out);
-  const handover::Writer::Group cluster(out);
-  if (control_.cluster_ != nullptr) control_.cluster_->Export(out);
+  {
+    const handover::Writer::Group cluster(out);
+    if (control_.cluster_ != nullptr) control_.cluster_->Export(out);
+  }
+  if (control_.gateways_ != nullptr) control_.gateways_->Export(out);
 }
 
 void Upgrader::Import(handover::Reader& in, std::string failure) {
@@ -102,9 +106,13 @@ void Upgrader::Import(handover::Reader& in, std::string failure) {
   control_.leaves_->Import(fields, control_.options());
   control_.rollout_.Import(fields);
   handover::Reader cluster = fields.Group();
-  if (!control_.cluster_start_.fd) return;
-  control_.MakeCluster();
-  control_.cluster_->Import(cluster);
+  if (control_.cluster_start_.fd) {
+    control_.MakeCluster();
+    control_.cluster_->Import(cluster);
+  }
+  if (!control_.sockets_.gateway) return;
+  control_.MakeGateways();
+  control_.gateways_->Import(fields);
 }
 
 // A shard that runs first must announce its clients' interest to the others from its first turn

@@ -68,6 +68,15 @@ std::string Server::Acquire(Resources& resources) {
     sockets.monitor = std::move(bound->fd);
     monitor_port_ = bound->port;
   }
+  if (const GatewayOptions& gateway = options_.gateway; gateway.port != 0) {
+    absl::StatusOr<Bound> bound = Listen(gateway.host, gateway.port, {});
+    if (!bound.ok()) {
+      return "Error listening on gateway port: " + std::to_string(gateway.port) + " - " +
+             std::string(bound.status().message());
+    }
+    sockets.gateway = std::move(bound->fd);
+    gateway_port_ = sockets.gateway_port = static_cast<uint16_t>(bound->port);
+  }
   if (const std::string wrong = BindListeners(sockets); !wrong.empty()) return wrong;
   if (options_.cluster.port != 0) {
     absl::StatusOr<Bound> bound = Listen(options_.cluster.host, options_.cluster.port, {});
@@ -88,6 +97,7 @@ std::string Server::Inherit(Resources& resources) {
   const control::ProcessState& process = successor_->process;
   bool fits = options_.jetstream.enabled == (process.store_lock >= 0) &&
               (options_.cluster.port != 0) == (process.cluster >= 0) &&
+              (options_.gateway.port != 0) == (process.gateway >= 0) &&
               (options_.http_port != 0 || options_.https_port != 0) == (process.monitor >= 0) &&
               tuner_.plan().shards == process.open_shards &&
               tuner_.plan().seats.size() == process.shards;
@@ -105,6 +115,8 @@ std::string Server::Inherit(Resources& resources) {
   cluster.fd.Reset(process.cluster);
   cluster_port_ = PortOf(process.cluster);
   cluster.port = static_cast<uint16_t>(cluster_port_);
+  sockets.gateway.Reset(process.gateway);
+  gateway_port_ = sockets.gateway_port = static_cast<uint16_t>(PortOf(process.gateway));
   if (!options_.jetstream.enabled) return {};
 
   // A copy, because a store that fails to open closes its lock.

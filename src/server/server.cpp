@@ -202,7 +202,7 @@ int Server::Run() {
   if (embedded) {
     embedder_->OnStarted({ports_[ListenerId::kClients], ports_[ListenerId::kWebsocket],
                           cluster_port_, monitor_port_, ports_[ListenerId::kLeaves],
-                          ports_[ListenerId::kMqtt]});
+                          ports_[ListenerId::kMqtt], gateway_port_});
   }
   bool served = false;
   base::ContainFaults([&] { served = running.control->Run(); });
@@ -256,8 +256,10 @@ void Server::SetIdentity(control::ClusterStart& cluster) {
   info_.max_payload = options_.max_payload_bytes;
   info_.jetstream = options_.jetstream.enabled;
   info_.domain = options_.jetstream.domain;
-  if (options_.cluster.port == 0) return;
-  if (successor_ != nullptr) {
+  if (options_.cluster.port == 0 && options_.gateway.port == 0) return;
+  if (options_.gateway.port != 0) {
+    cluster.name = options_.gateway.name;
+  } else if (successor_ != nullptr) {
     cluster.dynamic = successor_->process.is_name_dynamic;
     cluster.name = successor_->process.cluster_name;
   } else {

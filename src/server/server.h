@@ -97,6 +97,7 @@ class Server {
   session::PerListener<int> ports_;  // bound; 0: none
   int monitor_port_ = 0;             // the same
   int cluster_port_ = 0;             // the same
+  int gateway_port_ = 0;             // the same
   std::unique_ptr<base::Log> log_;
 };
 

@@ -1,0 +1,46 @@
+// One connection to another cluster.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "gateway/events.h"
+#include "handover/fields.h"
+#include "proto/tls_facts.h"
+
+namespace martlet::gateway {
+
+struct Link {
+  /// An outbound link begins with kAwaitsInfo.
+  enum class Phase : uint8_t { kAwaitsConnect, kAwaitsVerdict, kAwaitsInfo, kUp, kClosing };
+
+  LinkId id = 0;
+  bool is_outbound = false;
+  Phase phase = Phase::kAwaitsInfo;
+  std::string cluster;  // inbound: from its CONNECT on
+  std::string peer_name;
+  bool is_martlet = false;
+  uint64_t told_info = 0;  // the edition of this server's INFO that the peer has
+  StreamTerms streams;
+  std::string error;  // why it ends; empty: the reason of the close says all
+
+  // The login that was presented, or for an outbound link that will be.
+  std::string user;
+  std::string password;
+  std::shared_ptr<const proto::TlsFacts> tls;
+  uint64_t check = 0;  // the pending CheckPassword; 0: none
+
+  // Outbound. Nothing confirms a CONNECT, so only time shows that the peer has accepted it.
+  bool has_lasted = false;
+  bool was_rejected = false;  // the peer does not want this cluster, whatever its login
+
+  bool up() const { return phase == Phase::kUp; }
+  bool closing() const { return phase == Phase::kClosing; }
+
+  /// Of a link that is up.
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+};
+
+}  // namespace martlet::gateway
