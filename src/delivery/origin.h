@@ -11,28 +11,69 @@ namespace martlet::delivery {
 
 class Recipient;
 
-/// The last three are kServer and kRoute for the messages of JetStream that no stream may store.
-enum class Origin : uint8_t {
-  kClient,
-  kRoute,
-  kServer,
-  kResponse,
-  kStreamRequest,     // of a mirror or a source, to the JetStream of another account
-  kImportedResponse,  // from the service of another account
-  kDownlink,          // from a leaf node
-  kUplink,            // from a hub
-  kStreamResponse,
-  kStreamDelivery,
-  kRoutedResponse
+/// The way by which a message has come in, and its kind. One byte, in every record between shards.
+class Origin {
+ public:
+  enum class Way : uint8_t {
+    kClient,
+    kServer,  // or its JetStream
+    kRoute,
+    kDownlink,  // from a leaf node
+    kUplink,    // from a hub
+    kGateway,
+  };
+  /// Bits. A message without any is an ordinary publish.
+  enum Kind : uint8_t {
+    kIsResponse = 1U << 3U,        // it follows no import of a service
+    kIsForClientsOnly = 1U << 4U,  // of JetStream: no stream may store it
+    kStaysHere = 1U << 5U,         // it reaches only the clients of this server, and links
+    kIsOfFollower = 1U << 6U,      // of a mirror or a source, to another JetStream
+    kHasReturned = 1U << 7U,       // a response from another cluster, to be published anew
+  };
+  static constexpr size_t kValues = 256;
+
+  constexpr Origin() = default;
+  constexpr explicit Origin(Way way, unsigned kinds = 0)
+      : bits_(static_cast<uint8_t>(static_cast<unsigned>(way) | kinds)) {}
+  static constexpr Origin FromIndex(size_t index) {
+    return Origin(Way::kClient, static_cast<unsigned>(index));
+  }
+
+  constexpr Way way() const { return static_cast<Way>(bits_ & kWayBits); }
+  constexpr bool Is(Kind kind) const { return (bits_ & kind) != 0; }
+  constexpr Origin With(Kind kind) const { return FromIndex(bits_ | kind); }
+  constexpr size_t index() const { return bits_; }
+  friend constexpr bool operator==(Origin, Origin) = default;
+
+  // The usual combinations.
+  static const Origin kClient, kServer, kRoute, kDownlink, kUplink, kGateway;
+  static const Origin kResponse, kImportedResponse, kStreamRequest, kStreamResponse,
+      kStreamDelivery;
+
+ private:
+  static constexpr unsigned kWayBits = 7;
+
+  uint8_t bits_ = 0;
 };
+inline constexpr Origin Origin::kClient{Way::kClient};
+inline constexpr Origin Origin::kServer{Way::kServer};
+inline constexpr Origin Origin::kRoute{Way::kRoute};
+inline constexpr Origin Origin::kDownlink{Way::kDownlink};
+inline constexpr Origin Origin::kUplink{Way::kUplink};
+inline constexpr Origin Origin::kGateway{Way::kGateway};
+inline constexpr Origin Origin::kResponse{Way::kServer, kIsResponse | kStaysHere};
+inline constexpr Origin Origin::kImportedResponse{Way::kServer, kIsResponse};
+inline constexpr Origin Origin::kStreamRequest{Way::kServer, kIsOfFollower};
+inline constexpr Origin Origin::kStreamResponse{Way::kServer, kIsResponse | kIsForClientsOnly};
+inline constexpr Origin Origin::kStreamDelivery{Way::kServer, kIsForClientsOnly};
 
-constexpr bool IsForClientsOnly(Origin origin) { return origin >= Origin::kStreamResponse; }
-constexpr bool IsRouted(Origin origin) {
-  return origin == Origin::kRoute || origin == Origin::kRoutedResponse;
-}
-
+constexpr bool IsForClientsOnly(Origin origin) { return origin.Is(Origin::kIsForClientsOnly); }
+constexpr bool IsRouted(Origin origin) { return origin.way() == Origin::Way::kRoute; }
+constexpr bool IsFromGateway(Origin origin) { return origin.way() == Origin::Way::kGateway; }
+/// Whether it has come by a connection that is no client session.
+constexpr bool IsFromPeer(Origin origin) { return IsRouted(origin) || IsFromGateway(origin); }
 constexpr bool IsFromLeaf(Origin origin) {
-  return origin == Origin::kDownlink || origin == Origin::kUplink;
+  return origin.way() == Origin::Way::kDownlink || origin.way() == Origin::Way::kUplink;
 }
 
 /// Between Martlets such a message has this in front of its queue groups. No list names a group
@@ -68,28 +109,32 @@ constexpr bool TakeLastMark(std::string_view mark, std::string_view& queues) {
 }
 
 /// Clients receive messages of every origin. The rest depends on it.
-struct OriginRules {
+struct alignas(8) OriginRules {
   bool reaches_routes;  // members of queue groups on other servers take part in the draw
-  bool can_be_held;     // its publisher waits while a route or a stream has no room
-  bool reaches_services = true;
-  bool follows_imports = false;  // of services; the first server has followed them for routes
+  bool reaches_gateways;
+  bool can_be_held;  // its publisher waits while a route or a stream has no room
+  bool reaches_services;
+  bool follows_imports;  // of services; the first server has followed them for the others
 };
 
-/// Source: docs/internals/spec/route-protocol.md section 5.3.
-inline constexpr std::array<OriginRules, 11> kOriginRules = {{
-    {.reaches_routes = true, .can_be_held = true, .follows_imports = true},      // kClient
-    {.reaches_routes = false, .can_be_held = false},                             // kRoute
-    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kServer
-    {.reaches_routes = false, .can_be_held = false, .reaches_services = false},  // kResponse
-    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},     // kStreamRequest
-    {.reaches_routes = true, .can_be_held = false},                          // kImportedResponse
-    {.reaches_routes = true, .can_be_held = true, .follows_imports = true},  // kDownlink
-    // Each member of a cluster has its own uplink, and gets its own copy.
-    {.reaches_routes = false, .can_be_held = true, .follows_imports = true},  // kUplink
-    {.reaches_routes = true, .can_be_held = false},                           // kStreamResponse
-    {.reaches_routes = true, .can_be_held = false, .follows_imports = true},  // kStreamDelivery
-    {.reaches_routes = false, .can_be_held = false},                          // kRoutedResponse
-}};
+/// Source: docs/internals/spec/route-protocol.md section 5.3, docs/internals/spec/leafnodes.md
+/// section 2.3.
+constexpr OriginRules RulesOf(Origin origin) {
+  const bool travels = !origin.Is(Origin::kStaysHere);
+  // Each member of a cluster has its own uplink, and gets its own copy.
+  const bool is_of_cluster = IsRouted(origin) || origin.way() == Origin::Way::kUplink;
+  return {.reaches_routes = travels && !is_of_cluster,
+          .reaches_gateways = travels && (!IsFromPeer(origin) || origin.Is(Origin::kHasReturned)),
+          .can_be_held = !IsRouted(origin) && origin.way() != Origin::Way::kServer,
+          .reaches_services = travels,
+          .follows_imports = !IsFromPeer(origin) && !origin.Is(Origin::kIsResponse)};
+}
+
+inline constexpr auto kOriginRules = [] {
+  std::array<OriginRules, Origin::kValues> all = {};
+  for (size_t i = 0; i < all.size(); ++i) all[i] = RulesOf(Origin::FromIndex(i));
+  return all;
+}();
 
 /// The publisher of the message that is being delivered.
 struct Source {
@@ -101,7 +146,7 @@ struct Source {
   Origin origin = Origin::kClient;
   uint32_t passed_rank = 0;  // of a message that a peer has passed on; see PeerFanout::PassOn()
 
-  const OriginRules& rules() const { return kOriginRules[static_cast<size_t>(origin)]; }
+  const OriginRules& rules() const { return kOriginRules[origin.index()]; }
 };
 
 }  // namespace martlet::delivery
