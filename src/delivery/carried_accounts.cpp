@@ -16,19 +16,15 @@ bool CarriedAccounts::Assign(std::string dedicated, int64_t slot, int64_t pool_s
   return true;
 }
 
+bool CarriedAccounts::Rule::Has(const std::string& account) const {
+  if (!dedicated.empty()) return dedicated == account;
+  return pool_size < 1 || (std::ranges::find(without, account) == without.end() &&
+                           proto::PoolSlot(account, pool_size) == slot);
+}
+
 bool CarriedAccounts::Look(AccountId account) const {
   if (!assigned_) return false;
-  const std::string& name = accounts_[account].name;
-  bool has = false;
-  if (!rule_.dedicated.empty()) {
-    has = rule_.dedicated == name;
-  } else if (rule_.pool_size < 1) {
-    has = true;
-  } else {
-    const std::vector<std::string>& without = rule_.without;
-    has = std::find(without.begin(), without.end(), name) == without.end() &&
-          proto::PoolSlot(name, rule_.pool_size) == rule_.slot;
-  }
+  const bool has = rule_.Has(accounts_[account].name);
   if (account >= known_.size()) known_.resize(account + size_t{1}, Known::kNotYet);
   known_[account] = has ? Known::kYes : Known::kNo;
   return has;

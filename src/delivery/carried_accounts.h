@@ -20,6 +20,15 @@ namespace martlet::delivery {
 /// Thread: its shard's. Source: docs/internals/spec/route-protocol.md sections 4, 5.
 class CarriedAccounts {
  public:
+  struct Rule {
+    std::string dedicated;
+    int64_t slot = 0;
+    int64_t pool_size = 0;
+    std::vector<std::string> without;
+    bool Has(const std::string& account) const;
+    friend bool operator==(const Rule&, const Rule&) = default;
+  };
+
   explicit CarriedAccounts(Accounts& accounts) : accounts_(accounts) {}
 
   /// `dedicated`: of a dedicated route; empty: the route has `slot` in a pool of `pool_size`, but
@@ -35,6 +44,7 @@ class CarriedAccounts {
       return known_[account] == Known::kYes;
     return Look(account);
   }
+  const Rule& rule() const { return rule_; }
   /// Empty unless the route is dedicated.
   const std::string& dedicated() const { return rule_.dedicated; }
 
@@ -52,13 +62,6 @@ class CarriedAccounts {
   [[gnu::cold]] void Import(handover::Reader& in);
 
  private:
-  struct Rule {
-    std::string dedicated;
-    int64_t slot = 0;
-    int64_t pool_size = 0;
-    std::vector<std::string> without;
-    friend bool operator==(const Rule&, const Rule&) = default;
-  };
   enum class Known : uint8_t { kNotYet, kNo, kYes };
 
   bool Look(AccountId account) const;

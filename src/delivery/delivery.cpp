@@ -174,7 +174,8 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
 void Delivery::PublishRouted(const Message& message, std::string_view queues, uint64_t route,
                              const MatchResult& match) {
   Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
-  if (TakeMark(kForClientsOnly, queues)) source.origin = source.origin.With(Origin::kIsForClientsOnly);
+  if (TakeMark(kForClientsOnly, queues))
+    source.origin = source.origin.With(Origin::kIsForClientsOnly);
   if (queues.starts_with(kPassedOnMark)) [[unlikely]] {
     source.passed_rank = PeerFanout::TakeRank(queues);
     if (source.passed_rank != 0) return PublishPassedOn(message, proto::TakeQueue(queues), source);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/route_exports.h"
 
@@ -26,6 +27,7 @@ bool IsWantedOnlyBy(uint64_t link, const subject::MatchResult& match) {
 bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
                          const Source& source) {
   const LeafPeer& peer = PeerOf(filter);
+  if (peer.gateway != nullptr) return ReachesGateway(*peer.gateway, message.subject, source);
   const std::string_view origin = message.leaf_origin();
   // Its own cluster has had the message, but not in another account.
   if (!origin.empty() && (peer.is_isolated || (peer.import == nullptr && origin == peer.origin &&
@@ -61,7 +63,9 @@ bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& me
       continue;
     }
     peers_.AddTarget(peer.link_key, {});
-    if (reply == nullptr || peer.holder == leaf::Holder::kUplink) reply = filter;
+    // The caller's server sends a response that has returned to the other clusters that want it.
+    if (source.origin.Is(Origin::kHasReturned) && peer.gateway != nullptr) continue;
+    if (reply == nullptr || peer.holder != leaf::Holder::kDownlink) reply = filter;
   }
   return reply != nullptr && AddGatewayPrefix(*reply, match, message);
 }
@@ -73,9 +77,11 @@ bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& me
 bool LeafFanout::AddGatewayPrefix(const subject::Filter& reply, const subject::MatchResult& match,
                                   const Message& message) {
   const LeafPeer& peer = PeerOf(reply);
-  const bool returns = !message.subject.starts_with("_R_.") && peer.rules->Takes(message.subject);
+  if (peer.gateway != nullptr && KnowsInbox(*peer.gateway, match, message.subject)) return false;
+  const bool returns = !message.subject.starts_with("_R_.") &&
+                       (peer.gateway != nullptr || peer.rules->Takes(message.subject));
   if (returns) {
-    const bool may_go_alone = peer.holder == leaf::Holder::kUplink
+    const bool may_go_alone = peer.holder != leaf::Holder::kDownlink
                                   ? !IsWantedAtOrigin(match, message)
                                   : IsWantedOnlyBy(peer.link, match);
     if (!may_go_alone) return false;
@@ -92,11 +98,11 @@ const subject::Filter* LeafFanout::Pick(const subject::MatchResult::Group& group
   uint32_t total = 0;
   for (const subject::Filter* filter : group.leaves) {
     const uint32_t weight = std::min(filter->weight(), UINT32_MAX - total);
-    if (weight == 0 || !Reaches(*filter, message, source)) continue;
+    if (weight == 0 || IsOfGateway(*filter) || !Reaches(*filter, message, source)) continue;
     total += weight;
     if (core_.random.Below(total) < weight) picked = filter;
   }
-  return picked;
+  return picked != nullptr ? picked : NearestGateway(group, message.subject, source);
 }
 
 }  // namespace martlet::delivery

@@ -1,4 +1,4 @@
-// Chooses the links that get a message.
+// Chooses the links and gateways that get a message.
 #pragma once
 
 #include <string>
@@ -28,7 +28,8 @@ class LeafFanout {
   /// response that will return through a gateway, so the caller must give it to nobody else.
   [[gnu::noinline]] bool AddTargets(const subject::MatchResult& match, const Message& message,
                                     const Source& source);
-  /// Draws a member behind a link, by weight. Null: the message reaches none.
+  /// Draws a member behind a link, by weight, or else takes the nearest cluster that has one. Null:
+  /// the message reaches none.
   [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
                                                 const Message& message, const Source& source);
 

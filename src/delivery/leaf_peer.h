@@ -1,6 +1,7 @@
 // Who wants a filter behind a link, as every shard sees it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -15,6 +16,14 @@ namespace martlet::delivery {
 /// In front of the queue groups of a message for a link, with the prefix that its subject is to
 /// get. No name of a group contains it.
 inline constexpr char kGatewayMark = '\t';
+
+/// What changes about the cluster behind an outbound gateway.
+///
+/// Who writes: the link's shard. Relaxed, because an old value only decides as a moment before.
+struct GatewayPeer {
+  std::atomic<uint64_t> round_trip_ns = 0;
+  std::atomic<bool> shares_plain = false;  // see gateway::StreamTerms
+};
 
 /// With it the publisher's shard decides whether a message may go to a link. So a queue group never
 /// picks a member that cannot be reached, and a request that nobody may get has no responders.
@@ -32,6 +41,8 @@ struct LeafPeer final : subject::Annotation {
   std::shared_ptr<const leaf::Rules> rules;
   /// The filter stands in an account from which the link's imports this stream.
   accounts::LinkPointer import;
+  /// Not null: it is a gateway, which has none of the above.
+  std::shared_ptr<const GatewayPeer> gateway;
   /// Not empty: the filter is a reply subject that has come with a gateway's prefix. This is
   /// kGatewayMark and that prefix; see leaf::GatewayReplies.
   std::string gateway_mark;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "delivery/gateway_recipient.h"
 #include "delivery/leaf_output.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
@@ -78,6 +79,8 @@ void PeerFanout::SendPickAgain(const Message& message, const Source& source) {
 
 void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,
                              const Source& source, SharedPayload*& shared) {
+  if (!prefixed_reply_.empty() && message.reply.data() == plain_reply()) [[unlikely]]
+    return SendPrefixed(route, queues, message, source, shared);
   const unsigned shard = subject::ShardOf(route);
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);
@@ -101,6 +104,12 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
     if (of_piece != nullptr) of_piece->Release();
     next += count;
   }
+}
+
+void PeerFanout::SendPrefixed(RouteKey route, std::string_view queues, Message message,
+                              const Source& source, SharedPayload*& shared) {
+  message.reply = prefixed_reply_;
+  SendToRoute(route, queues, message, source, shared);
 }
 
 bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
@@ -148,6 +157,11 @@ void PeerFanout::OnRouted(const MessageRecord& record) {
 // Unlike a route, a link never holds its publishers: one of thousands must not stop the hub.
 void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Message& message,
                                const Source& source) {
+  if (!core_.gateways.empty()) {
+    const auto gateway = core_.gateways.find(key);
+    if (gateway != core_.gateways.end())
+      return DeliverToGateway(*gateway->second, queues, message, source);
+  }
   const auto found = core_.leaves.find(key);
   if (found == core_.leaves.end() || found->second.output->connection().closing())
     return core_.stats.lost_routes.Add(message.count);
@@ -163,10 +177,22 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
   local_.Pace(output.connection(), output.pending_bytes(), source);
 }
 
+void PeerFanout::DeliverToGateway(GatewayRecipient& gateway, std::string_view queues,
+                                  const Message& message, const Source& source) {
+  if (gateway.closing()) return core_.stats.lost_routes.Add(message.count);
+  gateway.Deliver(message, queues, source.origin);
+  if (gateway.is_full() && source.rules().can_be_held && core_.options->stall_fast_producers &&
+      gateway.Hold(source.id, source.shard)) [[unlikely]]
+    OnOrTo(source.shard, {RecordKind::kHold, source.id});
+}
+
 void PeerFanout::OnHold(const HoldRecord& record) {
-  const auto client = core_.clients.find(record.publisher);
-  if (client == core_.clients.end()) return;
-  record.kind == RecordKind::kHold ? client->second->Hold() : client->second->Release();
+  const bool holds = record.kind == RecordKind::kHold;
+  if (const auto client = core_.clients.find(record.publisher); client != core_.clients.end())
+    return holds ? client->second->Hold() : client->second->Release();
+  const auto gateway = core_.inbound_gateways.find(record.publisher);
+  if (gateway == core_.inbound_gateways.end()) return;
+  holds ? gateway->second->OnHeld() : gateway->second->OnReleased();
 }
 
 void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {

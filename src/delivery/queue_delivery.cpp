@@ -6,6 +6,7 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
@@ -256,10 +257,13 @@ void QueueDelivery::CollectLeaves(const MatchResult::Group& group, const Message
   uint32_t room = UINT32_MAX;
   for (const Filter* filter : group.leaves) {
     const uint32_t weight = std::min(filter->weight(), room);
-    if (weight == 0 || !leaves_.Reaches(*filter, run, source)) continue;
+    if (weight == 0 || IsOfGateway(*filter) || !leaves_.Reaches(*filter, run, source)) continue;
     room -= weight;
     draw_.AddRoute(filter->route(), weight);
   }
+  if (draw_.size() != 0) return;
+  if (const Filter* const nearest = NearestGateway(group, run.subject, source))
+    draw_.AddRoute(nearest->route(), 1);
 }
 
 // It may know only the filters of this server. Null: the group has gone.
@@ -366,6 +370,7 @@ bool QueueDelivery::PassOnToLink(const MatchResult::Group& group, const Message&
                                  const Source& source, bool have_left) {
   MatchResult::Group links = {.queue = group.queue, .filters = {}, .remote = {}, .leaves = {}};
   for (const Filter* filter : group.leaves) {
+    if (IsOfGateway(*filter)) continue;  // it may have come from there
     if (PeerOf(*filter).holder == leaf::Holder::kUplink || (have_left && filter->rank() == 0))
       links.leaves.push_back(filter);
   }

@@ -2,8 +2,7 @@
 
 #include <string>
 
-#include <absl/container/inlined_vector.h>
-
+#include "delivery/marked_queues.h"
 #include "delivery/message_writer.h"
 #include "delivery/origin.h"
 #include "delivery/protocol_trace.h"
@@ -14,19 +13,10 @@ using base::LogLevel;
 
 namespace {
 
-using Marked = absl::InlinedVector<char, 128>;
-
-Marked WithMark(std::string_view mark, std::string_view queues) {
-  Marked all(mark.begin(), mark.end());
-  if (!mark.empty() && !queues.empty()) all.push_back(' ');
-  all.insert(all.end(), queues.begin(), queues.end());
-  return all;
-}
-
-[[gnu::noinline]] Marked WithMarksOf(const Message& message, std::string_view queues) {
-  Marked all =
-      message.is_private ? WithMark(kPrivateMark, queues) : Marked(queues.begin(), queues.end());
-  return message.is_in_transfer ? WithMark({all.data(), all.size()}, kTransferMark) : all;
+[[gnu::noinline]] MarkedQueues WithMarksOf(const Message& message, std::string_view queues) {
+  MarkedQueues all = message.is_private ? WithMark(kPrivateMark, queues)
+                                        : MarkedQueues(queues.begin(), queues.end());
+  return message.is_in_transfer ? WithMark(ViewOf(all), kTransferMark) : all;
 }
 
 }  // namespace
@@ -39,8 +29,8 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
                           ? &AppendRoutedLeafMessage
                           : &AppendRouteMessage;
   if ((message.is_private || message.is_in_transfer) && is_martlet_) [[unlikely]] {
-    const Marked marked = WithMarksOf(message, queues);
-    append(message, account, {marked.data(), marked.size()}, takes_headers_, out());
+    const MarkedQueues marked = WithMarksOf(message, queues);
+    append(message, account, ViewOf(marked), takes_headers_, out());
   } else {
     append(message, account, queues, takes_headers_, out());
   }
@@ -60,8 +50,8 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
 
 void RouteRecipient::DeliverToClients(const Message& message, std::string_view queues) {
   if (!is_martlet_) return Deliver(message, queues);
-  const Marked marked = WithMark(kForClientsOnly, queues);
-  Deliver(message, {marked.data(), marked.size()});
+  const MarkedQueues marked = WithMark(kForClientsOnly, queues);
+  Deliver(message, ViewOf(marked));
 }
 
 bool RouteRecipient::Hold(uint64_t publisher, unsigned shard) {

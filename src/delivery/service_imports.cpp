@@ -9,6 +9,7 @@
 #include "delivery/recipient.h"
 #include "delivery/request_info.h"
 #include "json/writer.h"
+#include "leaf/domains.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
 
@@ -183,7 +184,7 @@ std::string_view ServiceImports::RemoteSubject(const accounts::Link& link, const
   }
   if (!remote.starts_with('$')) return remote;
   auto alias = subject::ParseDomainAlias(remote);
-  if (!alias || alias->domain != core_.options->jetstream.domain) return remote;
+  if (!alias || !leaf::IsOwnDomain(*core_.options, alias->domain)) return remote;
   return frame.mapped = std::move(alias->subject);
 }
 

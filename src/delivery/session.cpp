@@ -44,8 +44,29 @@ subject::RouteKey ShardCore::NextRouteKey() {
   for (;;) {
     route_keys = (route_keys + 1) & 0xffffff;
     const subject::RouteKey key = shard << 24U | route_keys;
-    if (route_keys != 0 && !routes.contains(key) && !leaves.contains(key)) return key;
+    if (route_keys != 0 && !routes.contains(key) && !leaves.contains(key) &&
+        !gateways.contains(key))
+      return key;
   }
+}
+
+void ShardCore::ExportTraffic(const std::vector<RouteTraffic>& all, handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  for (const RouteTraffic& traffic : all) {
+    const handover::Writer::Group one(out);
+    for (const uint64_t count :
+         {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes})
+      out.Number(count);
+  }
+}
+
+std::vector<ShardCore::RouteTraffic> ShardCore::ImportTraffic(handover::Reader& in) {
+  std::vector<RouteTraffic> all;
+  for (handover::Reader group = in.Group(); group.more();) {
+    handover::Reader one = group.Group();
+    all.push_back({one.Number(), one.Number(), one.Number(), one.Number()});
+  }
+  return all;
 }
 
 void ShardCore::FlushOutbox() {

@@ -25,6 +25,7 @@
 
 namespace martlet::delivery {
 
+class GatewayRecipient;
 class ImportHost;
 struct LeafPeer;
 class LeafOutput;
@@ -110,14 +111,16 @@ struct ShardCore {
     const LeafPeer* peer;
   };
   absl::flat_hash_map<subject::RouteKey, LeafTarget> leaves;
-  /// A key that neither of the two has.
+  absl::flat_hash_map<subject::RouteKey, GatewayRecipient*> gateways;  // outbound and registered
+  absl::flat_hash_map<uint64_t, GatewayRecipient*> inbound_gateways;   // by their ids
+  /// A key that none of them has.
   subject::RouteKey NextRouteKey();
   uint32_t route_keys = 0;  // the last one that was given
   BacklogSubjects backlog_subjects;
   /// When the oldest message that other shards have passed on in this turn was read there.
   uint64_t oldest_forwarded_ns = UINT64_MAX;
 
-  /// What routes have carried for an account.
+  /// What routes or gateways have carried for an account.
   struct RouteTraffic {
     uint64_t in_msgs = 0;
     uint64_t in_bytes = 0;
@@ -125,11 +128,17 @@ struct ShardCore {
     uint64_t out_bytes = 0;
   };
   std::vector<RouteTraffic> route_traffic;  // by account
-  RouteTraffic& RouteTrafficOf(AccountId account) {
-    if (account >= route_traffic.size()) [[unlikely]]
-      route_traffic.resize(account + 1);
-    return route_traffic[account];
+  std::vector<RouteTraffic> gateway_traffic;
+  RouteTraffic& RouteTrafficOf(AccountId account) { return TrafficOf(route_traffic, account); }
+  RouteTraffic& GatewayTrafficOf(AccountId account) { return TrafficOf(gateway_traffic, account); }
+  static RouteTraffic& TrafficOf(std::vector<RouteTraffic>& all, AccountId account) {
+    if (account >= all.size()) [[unlikely]]
+      all.resize(account + 1);
+    return all[account];
   }
+  [[gnu::cold]] static void ExportTraffic(const std::vector<RouteTraffic>& all,
+                                          handover::Writer& out);
+  [[gnu::cold]] static std::vector<RouteTraffic> ImportTraffic(handover::Reader& in);
 
   std::string mqtt_head;  // of the PUBLISH that is being written
 };

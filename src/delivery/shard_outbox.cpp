@@ -102,7 +102,7 @@ inline void ShardOutbox::Commit(unsigned to) {
 
 void ShardOutbox::Defer(unsigned to, const MessageRecord& record) {
   const bool is_full = stream_bytes_ >= kStalledBytesMax;
-  const bool pauses = !IsStreams(to) || !IsRouted(record.origin) ||
+  const bool pauses = !IsStreams(to) || !IsFromPeer(record.origin) ||
                       streams_ < (is_full ? Streams::kHung : Streams::kStalled);
   std::string copy(record.EncodedBytes(), '\0');
   record.Encode(copy.data());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/go_text.h"
+#include "subject/cluster_scope.h"
 #include "subject/domain.h"
 
 namespace martlet::leaf {
@@ -74,9 +75,18 @@ DomainTerms TermsOfDomains(const Options& options, const DomainLink& link) {
   return terms;
 }
 
+bool IsOwnDomain(const Options& options, std::string_view domain) {
+  return domain == options.jetstream.domain ||
+         (options.gateway.port != 0 && domain == subject::DomainOfCluster(options.gateway.name));
+}
+
 std::vector<std::string> DomainInterest(const Options& options) {
   std::vector<std::string> filters;
   if (options.jetstream.enabled) filters.emplace_back("$JS.API.>");
+  if (options.gateway.port != 0) {
+    filters.push_back(
+        subject::QualifiedFilter("$JS.API.>", subject::DomainOfCluster(options.gateway.name)));
+  }
   if (!ServesDomain(options)) return filters;
   for (const char* const rest : subject::kDomainSubjects) {
     filters.push_back("$JS." + options.jetstream.domain + ".API." + rest);

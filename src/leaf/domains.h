@@ -33,6 +33,9 @@ struct DomainTerms {
 /// Source: docs/internals/spec/leafnodes.md section 1.7.
 DomainTerms TermsOfDomains(const Options& options, const DomainLink& link);
 
+/// Whether it names this cluster's JetStream: as configured, or by the name of its gateway.
+bool IsOwnDomain(const Options& options, std::string_view domain);
+
 /// The subjects under which a link reaches this server's JetStream. Rules::Announces() leaves the
 /// one without a domain to hubs.
 std::vector<std::string> DomainInterest(const Options& options);

@@ -24,6 +24,7 @@ enum class Holder : uint8_t {
   kRoutedLink,  // a leaf node of a peer
   kDownlink,
   kUplink,
+  kGateway,  // another cluster; a table takes its interest as that of kRoute
 };
 
 /// One source of interest in a filter.

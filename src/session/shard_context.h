@@ -21,6 +21,7 @@ class AuthCallouts;
 class Barriers;
 class ClientSession;
 class Departures;
+struct GatewayContext;
 class Imports;
 class LocalInterest;
 class MqttService;
@@ -57,8 +58,9 @@ struct ShardContext : delivery::ShardCore {
   LocalInterest* interest = nullptr;  // the same
   Barriers* barriers = nullptr;
   Departures* departures = nullptr;
-  Imports* imports = nullptr;   // null: no account has any
-  MqttService* mqtt = nullptr;  // null: the server has no MQTT port
+  Imports* imports = nullptr;         // null: no account has any
+  MqttService* mqtt = nullptr;        // null: the server has no MQTT port
+  GatewayContext* gateway = nullptr;  // null: the server has no gateways
   AuthCallouts* callouts = nullptr;
   RemoteClients* remote_clients = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys

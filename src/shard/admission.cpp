@@ -140,8 +140,11 @@ void Admission::ReportRefusedHandshakes() {
            static_cast<long long>(refused));
 }
 
-void Admission::Adopt(const AdoptRouteRecord& record) {
-  Connection* connection = shard_.routes().Adopt(record);
+void Admission::Adopt(const AdoptRouteRecord& record) { Own(shard_.routes().Adopt(record)); }
+
+void Admission::Adopt(const AdoptGatewayRecord& record) { Own(shard_.gateways().Adopt(record)); }
+
+void Admission::Own(Connection* connection) {
   if (connection == nullptr) return;
   shard_.Own(connection);
   if (stopping_) connection->session().Close(delivery::CloseReason::kServerShutdown);

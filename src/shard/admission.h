@@ -11,6 +11,7 @@
 #include "session/client/client_handover.h"
 #include "session/leaf/leaf_records.h"
 #include "shard/control_messages.h"
+#include "shard/gateway_records.h"
 #include "shard/listener.h"
 #include "shard/placement.h"
 #include "shard/resource_watch.h"
@@ -18,6 +19,7 @@
 namespace martlet::shard {
 
 class ClientConnection;
+class Connection;
 class Shard;
 
 /// Listens, chooses the shard for each accepted socket, and makes connections of the sockets that
@@ -38,6 +40,7 @@ class Admission {
   void StopListening();
   void Adopt(const AdoptRecord& record);
   void Adopt(const AdoptRouteRecord& record);
+  void Adopt(const AdoptGatewayRecord& record);
   void Adopt(const session::AdoptLeafRecord& record);
   /// For an upgrade: accepts no more, and leaves the sockets open.
   void Suspend();
@@ -61,6 +64,7 @@ class Admission {
   void Leave(bool is_link) { is_link ? placement_.LeaveLink(id_) : placement_.Leave(id_); }
 
  private:
+  void Own(Connection* connection);
   /// Null: the socket cannot be watched, and stays the caller's.
   ClientConnection* MakeClient(base::UniqueFd& fd, bool is_unix,
                                session::ClientHandover::Identity identity);

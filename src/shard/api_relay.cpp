@@ -10,6 +10,8 @@
 #include "jetstream/api_error.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
+#include "subject/cluster_scope.h"
+#include "subject/domain.h"
 #include "subject/subject.h"
 
 namespace martlet::shard {
@@ -37,11 +39,25 @@ void ApiRelay::Set(bool on, std::string refusal) {
   const bool is_same = on == on_ && refusal.empty() == refusal_.empty();
   on_ = on;
   refusal_ = std::move(refusal);
-  if (is_same) return;
+  if (!is_same) Resubscribe();
+}
+
+void ApiRelay::SetRemote(bool on) {
+  on &= !context_.options->system_account.empty();
+  if (std::exchange(is_remote_, on) != on) Resubscribe();
+}
+
+void ApiRelay::SetDomains(std::set<std::string> domains) {
+  if (domains == domains_) return;
+  domains_ = std::move(domains);
+  Resubscribe();
+}
+
+void ApiRelay::Resubscribe() {
   accounts_.clear();
   UnsubscribeAll();
-  if (on) {
-    system_account_ = context_.accounts.NumberOf(options.system_account);
+  if (relays_plain() || !domains_.empty()) {
+    system_account_ = context_.accounts.NumberOf(context_.options->system_account);
     Subscribe(system_account_, inbox_ + ">");
   }
   context_.versions.ForEach([&](const accounts::Version& account) { Follow(account.id); });
@@ -57,7 +73,8 @@ void ApiRelay::OnAccountsChanged(const accounts::Changes& changes) {
 
 // An account that stays keeps its subscriptions, so that none of its requests is missed.
 void ApiRelay::Follow(subject::AccountId id) {
-  if (!on_ && refusal_.empty()) return;
+  const bool takes_plain = relays_plain() || !refusal_.empty();
+  if (!takes_plain && domains_.empty()) return;
   const accounts::Version* const account = context_.versions.Find(id);
   if (account == nullptr || StreamLimits(*account, context_.settings->options) == nullptr) {
     if (const auto revoked = accounts_.extract(id)) {
@@ -65,7 +82,10 @@ void ApiRelay::Follow(subject::AccountId id) {
     }
   } else if (!accounts_.contains(id)) {
     for (const char* const subjects : jetstream::kApiSubjects) {
-      accounts_[id].push_back(&SubscribePrivately(id, std::string("$JS.API.") + subjects));
+      const std::string plain = std::string("$JS.API.") + subjects;
+      if (takes_plain) accounts_[id].push_back(&SubscribePrivately(id, plain));
+      for (const std::string& domain : domains_)
+        accounts_[id].push_back(&SubscribePrivately(id, subject::QualifiedFilter(plain, domain)));
     }
   }
 }
@@ -75,7 +95,7 @@ void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message&
   // The hub sends the nats-servers their own copies.
   if (source.origin == delivery::Origin::kUplink) return;
   for (uint32_t i = 0; i < message.count; ++i) {
-    if (!on_) {
+    if (!relays_plain() && message.subject.starts_with("$JS.API.")) {
       Refuse(message);
       continue;
     }
@@ -83,31 +103,42 @@ void ApiRelay::OnMessage(const delivery::Subscription&, const delivery::Message&
     payload.remove_suffix(2);
     const std::string_view headers = payload.substr(0, message.header_bytes);
     const std::string_view body = payload.substr(message.header_bytes);
-    message.subject.starts_with(inbox_) ? TakeAnswer(message, headers, body)
-                                        : TakeRequest(message, headers, body);
+    message.subject.starts_with(inbox_)
+        ? TakeAnswer(message, headers, body)
+        : TakeRequest(message, headers, body, source.origin.Is(delivery::Origin::kIsOfFollower));
   }
   if (!items_.empty()) WantWork();
 }
 
 void ApiRelay::TakeRequest(const delivery::Message& message, std::string_view headers,
-                           std::string_view body) {
+                           std::string_view body, bool is_trusted) {
   constexpr std::string_view kInfo = "Nats-Request-Info";
+  const std::optional<subject::DomainAlias> alias = subject::ParseDomainAlias(message.subject);
   std::string info;
   json::Writer json(info);
   json.BeginObject();
   json.Member("acc", std::string_view(context_.accounts[message.account].name));
   json.Member("server", std::string_view(context_.settings->info.server_name));
-  json.Member("cluster",
-              std::string_view(context_.settings->info.cluster));  // where streams are put
+  // Where streams are put.
+  json.Member("cluster", alias ? alias->domain : std::string_view(context_.settings->info.cluster));
+  if (!alias && !on_) {
+    json.Key("alts");
+    json.BeginArray();
+    for (const std::string& domain : domains_) json.Value(domain);
+    json.EndArray();
+  }
   json.EndObject();
   Item item = {.account = system_account_,
-               .subject = std::string(message.subject),
+               .subject = alias
+                              ? subject::QualifiedFilter(alias->subject, subject::kReferenceDomain)
+                              : std::string(message.subject),
                .reply = {},
                .headers = jetstream::WithoutHeader(headers, kInfo),
                .body = std::string(body)};
   jetstream::AddHeader(item.headers, kInfo, std::string_view(info));
   if (!message.reply.empty()) {
-    item.reply = inbox_ + std::to_string(message.account) + "." + std::string(message.reply);
+    item.reply = inbox_ + std::to_string(message.account) + (is_trusted ? "T." : ".") +
+                 std::string(message.reply);
   }
   items_.push_back(std::move(item));
 }
@@ -135,14 +166,15 @@ void ApiRelay::TakeAnswer(const delivery::Message& message, std::string_view hea
   const std::string_view where = message.subject.substr(inbox_.size());
   subject::AccountId account = subject::kGlobalAccount;
   const auto [end, error] = std::from_chars(where.data(), where.data() + where.size(), account);
-  const auto digits = static_cast<size_t>(end - where.data());
-  if (error != std::errc() || digits + 1 >= where.size()) return;
+  const size_t dot = where.find('.');
+  if (error != std::errc() || dot == where.npos || dot + 1 == where.size()) return;
   if (!accounts_.contains(account)) return;
   items_.push_back({.account = account,
-                    .subject = std::string(where.substr(digits + 1)),
+                    .subject = std::string(where.substr(dot + 1)),
                     .reply = std::string(message.reply),
                     .headers = std::string(headers),
-                    .body = std::string(body)});
+                    .body = std::string(body),
+                    .is_trusted = *end == 'T'});
 }
 
 void ApiRelay::Work() {
@@ -155,7 +187,7 @@ void ApiRelay::Work() {
     } else {
       // The requester is a client of this server, but its permissions are not known here.
       Respond(item.account, item.subject, item.reply, item.headers, item.body,
-              /*trusted=*/item.subject.starts_with("_INBOX."));
+              item.is_trusted || item.subject.starts_with("_INBOX."));
     }
   }
 }

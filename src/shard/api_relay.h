@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,11 @@ class ApiRelay final : public session::Service {
   /// Called when such a server appears or disappears. While there is none, requests get an error
   /// with the `refusal`, unless that is empty.
   void Set(bool on, std::string refusal = {});
+  /// The same for such servers behind gateways, if this cluster has no JetStream.
+  void SetRemote(bool on);
+  /// The clusters behind this shard's gateways that have such servers. Requests with these domains
+  /// go there in any case.
+  void SetDomains(std::set<std::string> domains);
   /// After a reload, on which the global account depends.
   void Update();
   void OnAccountsChanged(const accounts::Changes& changes);
@@ -54,17 +60,22 @@ class ApiRelay final : public session::Service {
     std::string headers;
     std::string body;
     std::string refused = {};  // the subject of the request, if this is its error
+    bool is_trusted = false;   // an answer that may reach streams and other servers
   };
 
+  bool relays_plain() const { return on_ || is_remote_; }
+  void Resubscribe();
   void Follow(subject::AccountId id);
   void TakeRequest(const delivery::Message& message, std::string_view headers,
-                   std::string_view body);
+                   std::string_view body, bool is_trusted);
   void Refuse(const delivery::Message& message);
   void TakeAnswer(const delivery::Message& message, std::string_view headers,
                   std::string_view body);
 
   std::string inbox_;  // with its dot
   bool on_ = false;
+  bool is_remote_ = false;
+  std::set<std::string> domains_;
   std::string refusal_;
   subject::AccountId system_account_ = subject::kGlobalAccount;
   std::map<subject::AccountId, std::vector<delivery::Subscription*>> accounts_;

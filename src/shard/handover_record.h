@@ -30,7 +30,8 @@ struct Staying {
     uint64_t reconnect = 0;
   };
   void Add(const Staying& more) {
-    for (const auto kind : {&Staying::clients, &Staying::routes, &Staying::links}) {
+    for (const auto kind :
+         {&Staying::clients, &Staying::routes, &Staying::links, &Staying::gateways}) {
       (this->*kind).stay += (more.*kind).stay;
       (this->*kind).reconnect += (more.*kind).reconnect;
     }
@@ -39,6 +40,7 @@ struct Staying {
   Count clients;
   Count routes;
   Count links;  // to leaf nodes and hubs
+  Count gateways;
 };
 
 /// The control shard sends one for a step, and each shard answers when it has done that.

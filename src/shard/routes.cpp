@@ -80,7 +80,8 @@ struct Routes::Performer {
                     .checks = wish.checks,
                     .traces = wish.traces,
                     .leaf_origins = wish.leaf_origins,
-                    .leaf_unsub_origins = wish.leaf_unsub_origins});
+                    .leaf_unsub_origins = wish.leaf_unsub_origins,
+                    .peer_id = std::move(wish.peer_id)});
   }
   void operator()(cluster::Reassign& wish) const {
     route.interest().OnPeerPermissions(std::move(wish.exports));

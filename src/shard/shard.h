@@ -39,6 +39,7 @@
 #include "shard/connection.h"
 #include "shard/control_messages.h"
 #include "shard/drop_report.h"
+#include "shard/gateways.h"
 #include "shard/gather_policy.h"
 #include "shard/placement.h"
 #include "shard/reply_spin_policy.h"
@@ -98,6 +99,8 @@ struct Shared {
   accounts::Catalog catalog{[&names = interconnect.accounts()](std::string_view name) {
     return names.NumberOfDefined(name);
   }};
+  /// Null without gateways.
+  std::shared_ptr<session::SharedGateways> gateways = Gateways::MakeShared(settings.options);
 };
 
 /// Runs one shard. Everything in it belongs to the thread that calls Open() and Run().
@@ -150,6 +153,8 @@ class Shard {
   void Tell(delivery::RecordKind kind);
   Admission& admission() { return admission_; }
   Routes& routes() { return routes_; }
+  Gateways& gateways() { return gateways_; }
+  ApiRelay& api_relay() { return api_relay_; }
   /// For so long, a connection to the route port may be one for a stream shard.
   void ExpectRaftConnection(std::chrono::nanoseconds time) {
     shared_.expects_raft_until_ns =
@@ -239,6 +244,7 @@ class Shard {
   session::Tracer tracer_{context_};
   Clients clients_;
   Routes routes_;
+  Gateways gateways_{*this, shared_.gateways.get()};
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
   ResolverPort resolver_port_{context_};

@@ -80,7 +80,7 @@ bool ShardHandover::Perform(HandoverRecord& answer) {
       return CloseClients();
     case HandoverStep::kCloseRoutes:
       // Another shard may have passed on a client before it stopped listening.
-      return CloseClients() && (shard_.routes_.CloseThoseThatCannotStay() || IsStalled(1));
+      return CloseClients() && (ClosePeers() || IsStalled(1));
     case HandoverStep::kPrepare:
       return Prepare();
     case HandoverStep::kFreeze:
@@ -106,6 +106,7 @@ void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
       ++answer.announced;
   }
   answer.staying.routes = shard_.routes_.Count();
+  answer.staying.gateways = shard_.gateways_.Count();
 }
 
 bool ShardHandover::CloseStreams(HandoverRecord& answer) {
@@ -126,7 +127,9 @@ bool ShardHandover::CloseClients() {
   next_look_ms_ = shard_.now_ms() + 1;
   const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
   std::vector<Connection*> leaving = Leaving();
-  std::erase_if(leaving, [this](const Connection* one) { return shard_.routes_.Has(*one); });
+  std::erase_if(leaving, [this](const Connection* one) {
+    return shard_.routes_.Has(*one) || shard_.gateways_.Has(*one);
+  });
   for (Connection* const connection : leaving) {
     if (is_late) {
       connection->Abort();
@@ -135,6 +138,11 @@ bool ShardHandover::CloseClients() {
     }
   }
   return is_late || (leaving.empty() && !shard_.admission_.is_listening());
+}
+
+bool ShardHandover::ClosePeers() {
+  const bool routes_stay = shard_.routes_.CloseThoseThatCannotStay();
+  return shard_.gateways_.CloseThoseThatCannotStay() && routes_stay;
 }
 
 // A copy, because closing one handles records, which may bring new connections.
@@ -233,15 +241,7 @@ void ShardHandover::Export(handover::Writer& out) {
   const handover::Writer::Group group(out);
   context.stats.Export(out);
   out.Number(context.next_event_sequence);
-  {
-    const handover::Writer::Group all(out);
-    for (const auto& traffic : context.route_traffic) {
-      const handover::Writer::Group one(out);
-      for (const uint64_t count :
-           {traffic.in_msgs, traffic.in_bytes, traffic.out_msgs, traffic.out_bytes})
-        out.Number(count);
-    }
-  }
+  delivery::ShardCore::ExportTraffic(context.route_traffic, out);
   const absl::flat_hash_set<int> kept_open = ExportClients(out);
   shard_.delivery_.imports().replies().Export(out);
   shard_.api_relay_.Export(out);
@@ -254,6 +254,7 @@ void ShardHandover::Export(handover::Writer& out) {
     context.interest->leaves().Export(out);
     shard_.system_requests_.linked_servers().Export(out);
     if (shard_.mqtt_ != nullptr && (features_ & handover::kMqtt) != 0) shard_.mqtt_->Export(out);
+    if (context.gateway != nullptr) shard_.gateways_.Export(out);
   }
   std::vector<int> others = out.descriptors();
   std::erase_if(others, [&](int fd) { return kept_open.contains(fd); });
@@ -288,10 +289,7 @@ ShardHandover::Imported ShardHandover::Import(handover::Reader& in) {
   shard_.measured_copies_ = context.stats.all_out_messages();
   shard_.settled_bytes_ = context.stats.all_out_bytes();
   context.next_event_sequence = in.Number();
-  for (handover::Reader all = in.Group(); all.more();) {
-    handover::Reader one = all.Group();
-    context.route_traffic.push_back({one.Number(), one.Number(), one.Number(), one.Number()});
-  }
+  context.route_traffic = delivery::ShardCore::ImportTraffic(in);
   ImportClients(in);
   shard_.delivery_.imports().replies().Import(in);
   shard_.api_relay_.Import(in);
@@ -305,6 +303,7 @@ ShardHandover::Imported ShardHandover::Import(handover::Reader& in) {
   Imported imported = {.links = FinishLinks(in), .has_routes = !shard_.routes_.empty()};
   if (shard_.mqtt_ != nullptr)
     in.IsolateNext([&](handover::Reader& sessions) { shard_.mqtt_->Import(sessions); });
+  if (context.gateway != nullptr) shard_.gateways_.Import(in);
   return imported;
 }
 
@@ -346,6 +345,7 @@ void ShardHandover::CloseUnusable() {
 
 void ShardHandover::FinishImport() {
   shard_.routes_.FinishImport();
+  shard_.gateways_.FinishImport();
   CloseUnusable();
   for (const auto& [id, recipient] : shard_.context_.clients) {
     session::ClientSession& client = session::AsClient(*recipient);

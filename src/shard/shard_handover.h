@@ -66,6 +66,7 @@ class ShardHandover {
   void Count(HandoverRecord& answer, bool announces) const;
   bool CloseStreams(HandoverRecord& answer);
   bool CloseClients();
+  bool ClosePeers();
   std::vector<Connection*> Leaving() const;
   bool Shrink();
   bool Prepare();

@@ -86,6 +86,14 @@ void Shard::OnRecord(std::span<const char> record) {
       }
       return Measured(Labour::kRoutes,
                       [&] { routes_.Perform(delivery::DecodePlain<RouteActionRecord>(record)); });
+    case RecordKind::kAdoptGateway:
+      return admission_.Adopt(delivery::DecodePlain<AdoptGatewayRecord>(record));
+    case RecordKind::kGatewayAction:
+      return Measured(Labour::kRoutes, [&] {
+        gateways_.Perform(delivery::DecodePlain<GatewayActionRecord>(record));
+      });
+    case RecordKind::kGatewayRelay:
+      return api_relay_.SetRemote(delivery::DecodePlain<GatewayRelayRecord>(record).on);
     case RecordKind::kAdopt:
       return admission_.Adopt(delivery::DecodePlain<AdoptRecord>(record));
     case RecordKind::kAdoptLeaf:
@@ -136,9 +144,6 @@ void Shard::OnRecord(std::span<const char> record) {
     case RecordKind::kSettingsTaken:
     case RecordKind::kRouteEvent:
     case RecordKind::kLeafEvent:
-    case RecordKind::kAdoptGateway:
-    case RecordKind::kGatewayAction:
-    case RecordKind::kGatewayRelay:
     case RecordKind::kGatewayEvent:
     case RecordKind::kCheckPassword:
     case RecordKind::kClientsChanged:
@@ -183,6 +188,7 @@ void Shard::TakeSettings(const SettingsRecord& record) {
   for (const auto& [key, route] : context_.routes)
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
   routes_.OnSettings(before.options.cluster);
+  gateways_.OnSettings(before.options.gateway);
   clients_.OnSettings(before, record.tell_clients);
   if (mqtt_ != nullptr) mqtt_->OnSettings(before.options);
   api_relay_.Update();
@@ -241,6 +247,7 @@ void Shard::TellClientsGone() {
 void Shard::StopRoutes() {
   routes_stop_ = true;
   routes_.CloseAll();
+  gateways_.CloseAll();
   if (streams_ != nullptr) streams_->peers().CloseAll();
   clients_.CloseSystemLinks();
 }

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
 
 namespace martlet::shard {
@@ -13,6 +14,7 @@ namespace {
 
 bool MaySendTo(const subject::Filter& of_leaf, std::string_view subject) {
   const delivery::LeafPeer& peer = delivery::PeerOf(of_leaf);
+  if (peer.gateway != nullptr) return delivery::MayCross(*peer.gateway, subject);
   return peer.rules == nullptr || peer.import != nullptr || peer.rules->Sends(subject);
 }
 

@@ -458,12 +458,13 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   const bool is_from_hub = source.origin == delivery::Origin::kUplink;
   const bool is_held = handover_.holds();
   const jetstream::Sender sender = {
-      .connection = source.rules().can_be_held ? source.id : 0,
+      // One slow stream must not stop all that a gateway carries.
+      .connection = source.rules().can_be_held && !IsFromGateway(source.origin) ? source.id : 0,
       .shard = source.shard,
       .may_be_dropped = !is_held && engine_->is_full() && requests_.is_hung(),
       .fence = fences_.Passed(source.shard, source.id),
       .is_follower = source.origin == delivery::Origin::kStreamRequest,
-      .is_remote = IsRouted(source.origin) || IsFromLeaf(source.origin),
+      .is_remote = IsFromPeer(source.origin) || IsFromLeaf(source.origin),
       .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty(),
       .is_from_hub = is_from_hub,
       .is_in_transfer = message.is_in_transfer};

@@ -7,6 +7,7 @@
 
 #include "base/go_text.h"
 #include "delivery/delivery.h"
+#include "leaf/domains.h"
 #include "session/client/audit_header.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/system/barriers.h"
@@ -226,9 +227,9 @@ bool ClientPublisher::TakeDomainAlias(const Message& message) {
   const auth::Permissions* allowed = client_.permissions();
   const bool denied = allowed != nullptr && (allowed->DeniesPublish(alias->subject) ||
                                              allowed->DeniesPublish(message.subject));
-  if (alias->domain != options.jetstream.domain) {
+  if (!leaf::IsOwnDomain(options, alias->domain)) {
     // It may be the domain of the member that has the streams, which cannot check permissions.
-    if (!denied || options.cluster.port == 0) return false;
+    if (!denied || (options.cluster.port == 0 && options.gateway.port == 0)) return false;
     Admit(message, false);
     return true;
   }

@@ -86,8 +86,11 @@ void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
 
 void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
   Table* const table = Find(interest.account);
-  if (table != nullptr && !leaf::IsInDomainInterest(*context_.options, interest.subject))
-    table->interest.Set(interest.share, interest.subject, interest.queue, interest.weight);
+  if (table == nullptr || leaf::IsInDomainInterest(*context_.options, interest.subject)) return;
+  leaf::Share share = interest.share;
+  if (share.holder == leaf::Holder::kGateway)
+    share = {.holder = leaf::Holder::kRoute, .id = share.id};
+  table->interest.Set(share, interest.subject, interest.queue, interest.weight);
 }
 
 void LeafBoard::OnAccountChanged(AccountId account) {
@@ -101,6 +104,7 @@ void LeafBoard::OnAccountChanged(AccountId account) {
 void LeafBoard::UpdateFixed(AccountId account, Table& table) {
   std::vector<std::string> fixed = leaf::DomainInterest(*context_.options);
   fixed.push_back(LoopSubject(context_, account));
+  if (context_.gateway != nullptr) fixed.emplace_back("_GR_.>");
   for (const char* const request : {"$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ",
                                     "$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.USER.INFO"}) {
     fixed.emplace_back(request);

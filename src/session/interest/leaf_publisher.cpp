@@ -5,7 +5,9 @@
 
 #include "base/go_text.h"
 #include "delivery/request_info.h"
+#include "leaf/domains.h"
 #include "session/client/audit_header.h"
+#include "session/gateway/gateway_context.h"
 #include "session/routed_message.h"
 #include "session/system/link_requests.h"
 #include "session/trace/link_trace.h"
@@ -42,6 +44,10 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
   if (subject::HasGatewayPrefix(op.reply)) [[unlikely]]
     traffic_.AwaitResponse(op.reply.substr(0, subject::kGatewayPrefixBytes + message.reply.size()));
 
+  if (context_.gateway != nullptr && subject::HasGatewayPrefix(op.subject)) [[unlikely]] {
+    Return(message);
+    return true;
+  }
   bool is_uniform = is_listed;
   const accounts::Routing* const routing = context_.versions.RoutingOf(message.account);
   if (routing != nullptr && !routing->mappings.empty()) [[unlikely]] {
@@ -63,6 +69,14 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
   }
   context_.delivery->leaves().set_hub(kNoLeafOrigin);
   return true;
+}
+
+// What follows the prefix is published as it stands, so it must not be a request to a server.
+void LeafPublisher::Return(const Message& response) {
+  const std::string_view plain = subject::WithoutGatewayPrefix(response.subject);
+  if (InstructsServer(plain) || subject::HasGatewayPrefix(plain))
+    return context_.stats.refused.Add();
+  context_.gateway->replies.Return(response, LinkSource());
 }
 
 void LeafPublisher::Count(const Message& message) {
@@ -90,7 +104,7 @@ bool LeafPublisher::Map(Message& message, const accounts::Mapping& mapping) {
 // For the server itself, or with headers that may name a client.
 void LeafPublisher::PublishInspected(Message message) {
   const auto alias = subject::ParseDomainAlias(message.subject);
-  if (alias && alias->domain == context_.options->jetstream.domain) {
+  if (alias && leaf::IsOwnDomain(*context_.options, alias->domain)) {
     if (peer_.rules->DeniesAlias(alias->subject)) {
       context_.stats.refused.Add();
       return client_.Log(base::LogLevel::kError,

@@ -30,6 +30,7 @@ class LeafPublisher {
   bool Publish(const proto::RouteOp& op);
 
  private:
+  [[gnu::cold]] void Return(const Message& response);
   void Count(const Message& message);
   [[gnu::noinline]] bool TakeUnlisted(const Message& message);
   /// False: the message is lost.

@@ -5,6 +5,7 @@
 
 #include "base/fence.h"
 #include "delivery/leaf_peer.h"
+#include "session/gateway/gateway_context.h"
 #include "session/interest/leaf_board.h"
 #include "session/interest/route_interest.h"
 #include "session/shard_context.h"
@@ -31,7 +32,11 @@ LocalInterest::LocalInterest(ShardContext& context)
     : context_(context), leaves_(std::make_unique<LeafBoard>(context)) {}
 
 bool LocalInterest::busy() const {
-  return walking_ || !newcomers_.empty() || !dropped_.empty() || leaves_->busy();
+  return walking_ || !newcomers_.empty() || !dropped_.empty() || leaves_->busy() || gateways_busy();
+}
+
+bool LocalInterest::gateways_busy() const {
+  return context_.gateway != nullptr && context_.gateway->board.busy();
 }
 
 unsigned LocalInterest::shard_id() const { return context_.shard; }
@@ -48,9 +53,14 @@ void LocalInterest::Unpin(Filter& filter) { context_.index.Unpin(context_.shard,
 
 void LocalInterest::Announce(Filter& filter) {
   base::FullFence();
-  const ShardSet listeners =
+  ShardSet listeners =
       context_.outbox.interconnect().interest_listeners().load(std::memory_order_relaxed) |
       context_.outbox.interconnect().leaf_listeners().load(std::memory_order_relaxed);
+  if (GatewayContext* const gateway = context_.gateway) {
+    listeners |= gateway->shared.listeners.load(std::memory_order_relaxed);
+    if (filter.members(context_.shard) != 0)
+      gateway->shared.young.Add(filter.account(), filter.text(), context_.now_ns);
+  }
   // Streams do not care about the subscriptions of other streams.
   const ShardSet streams = context_.outbox.interconnect().stream_shards();
   if ((listeners & streams) != 0 && (streams >> context_.shard & 1) == 0) {
@@ -90,6 +100,7 @@ LocalInterest::Table* LocalInterest::TableOf(AccountId account) {
 void LocalInterest::Look(Filter& pinned) {
   const uint32_t weight = AnnouncedWeight(pinned);
   leaves_->OnLocal(pinned, weight);
+  if (context_.gateway != nullptr) context_.gateway->board.OnLocal(pinned, weight);
   Table* const its_table = TableOf(pinned.account());
   if (its_table == nullptr) return Unpin(pinned);
   Table& table = *its_table;
@@ -133,6 +144,7 @@ void LocalInterest::Enter(Table& table, Filter& pinned, uint32_t weight) {
 
 void LocalInterest::OnPeerInterest(const PeerInterest& interest) {
   leaves_->OnPeerInterest(interest);
+  if (context_.gateway != nullptr) context_.gateway->board.OnPeerInterest(interest);
   if (interest.share.holder != leaf::Holder::kDownlink || routes_.empty()) return;
   const std::optional<uint32_t> weight = downlinks_.Set(interest);
   if (!weight) return;
@@ -239,7 +251,8 @@ bool LocalInterest::Continue() {
   const bool drops = ContinueDropping();
   const bool walks = ContinueWalk();
   leaves_->Continue();
-  return ContinueNewcomers() || walks || drops || leaves_->busy();
+  if (gateways_busy()) context_.gateway->board.Continue();
+  return ContinueNewcomers() || walks || drops || leaves_->busy() || gateways_busy();
 }
 
 bool LocalInterest::ContinueDropping() {

@@ -139,6 +139,7 @@ class LocalInterest {
   static constexpr size_t kPieceFilters = 1024;
 
   unsigned shard_id() const;
+  bool gateways_busy() const;
   void Announce(subject::Filter& filter);
   void Look(subject::Filter& pinned);
   void Enter(Table& table, subject::Filter& pinned, uint32_t weight);

@@ -7,6 +7,7 @@
 #include "base/fence.h"
 #include "base/hash.h"
 #include "delivery/leaf_peer.h"
+#include "session/gateway/gateway_context.h"
 #include "session/interest/local_interest.h"
 
 namespace martlet::session {
@@ -21,6 +22,12 @@ struct PeerInterestRecord {
   uint32_t subject_bytes = 0;
   leaf::Share share;
 };
+
+// Routes and links are given the prefix of such a reply, and need not hear of it.
+bool IsAwaitedByGateway(const subject::Filter& remote) {
+  return remote.leaf() != nullptr && PeerOf(remote).gateway != nullptr &&
+         PeerOf(remote).link_key != 0;
+}
 
 }  // namespace
 
@@ -45,6 +52,7 @@ PeerInterest PeerInterest::Of(const subject::Filter& remote) {
       .queue = remote.queue()};
   if (remote.leaf() == nullptr) return interest;
   const LeafPeer& peer = PeerOf(remote);
+  if (IsAwaitedByGateway(remote)) interest.weight = 0;
   interest.share = {peer.holder, interest.share.id ^ peer.origin_id, peer.origin_id};
   if (peer.holder == leaf::Holder::kDownlink)
     interest.origin = peer.import == nullptr ? std::string_view(peer.origin) : kNoLeafOrigin;
@@ -63,12 +71,19 @@ PeerInterest PeerInterest::Decode(std::span<const char> record) {
 }
 
 void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote) {
+  if (IsAwaitedByGateway(remote)) return;
   Interconnect& shards = context.outbox.interconnect();
   base::FullFence();  // as in LocalInterest::Announce
   subject::ShardSet listeners = shards.leaf_listeners().load(std::memory_order_relaxed);
   if (remote.leaf() != nullptr && PeerOf(remote).holder == leaf::Holder::kDownlink)
     listeners |=
         shards.interest_listeners().load(std::memory_order_relaxed) & ~shards.stream_shards();
+  if (context.gateway != nullptr &&
+      (remote.leaf() == nullptr || PeerOf(remote).gateway == nullptr)) {
+    SharedGateways& gateways = context.gateway->shared;
+    listeners |= gateways.listeners.load(std::memory_order_relaxed);
+    if (remote.weight() != 0) gateways.young.Add(remote.account(), remote.text(), context.now_ns);
+  }
   if (listeners == 0) return;
   const PeerInterest interest = PeerInterest::Of(remote);
   if ((listeners & Only(context.shard)) != 0) context.interest->OnPeerInterest(interest);

@@ -66,6 +66,10 @@ uint32_t RemoteInterest::WeightOf(AccountId account, std::string_view subject,
 base::Counter* RemoteInterest::Count() const {
   if (leaf_ == nullptr || leaf_->holder == leaf::Holder::kRoutedLink)
     return &context_.stats.remote_subscriptions;
+  if (leaf_->gateway != nullptr) {
+    const bool is_announced = leaf_->link_key == 0 && leaf_->origin_id == 0;
+    return is_announced ? &context_.stats.gateway_subscriptions : nullptr;
+  }
   return leaf_->import == nullptr ? &context_.stats.leaf_subscriptions : nullptr;
 }
 

@@ -48,6 +48,11 @@ void RouteHandover::Export(RouteSession& route, handover::Writer& out) {
   out.Number(route.pace_.room_bytes());
   route.frames_.Export(out);
 
+  ExportPings(route, out);
+  out.Text(route.peer_hash_);
+}
+
+void RouteHandover::ExportPings(const RouteSession& route, handover::Writer& out) {
   const handover::Writer::Group pings(out);
   route.heartbeat_.Export(out);
   route.awaited_pongs_.Export(out);
@@ -102,6 +107,8 @@ void RouteHandover::Import(RouteSession& route, handover::Reader& in) {
   route.pace_.Look(sent, now_ms);
   route.frames_.Import(fields);
   ImportPings(route, fields);
+  if (context.gateway != nullptr) route.peer_hash_ = fields.Text();
+  route.EnterDirectory();
 }
 
 void RouteHandover::ImportPings(RouteSession& route, handover::Reader& in) {

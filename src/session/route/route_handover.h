@@ -37,6 +37,7 @@ class RouteHandover {
   static void Import(RouteSession& route, handover::Reader& in);
 
  private:
+  static void ExportPings(const RouteSession& route, handover::Writer& out);
   static void ImportPings(RouteSession& route, handover::Reader& in);
 };
 

@@ -1,10 +1,12 @@
 // What the operations of a route mean.
+#include <optional>
 #include <utility>
 
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "delivery/protocol_trace.h"
 #include "proto/connect_info.h"
+#include "session/gateway/gateway_context.h"
 #include "session/route/route_session.h"
 #include "session/routed_message.h"
 #include "session/system/barriers.h"
@@ -209,6 +211,9 @@ void RouteSession::OnMessage(const RouteOp& op) {
     OnTraced(one, request, queues);
   };
   count(message);
+  if (context().gateway != nullptr &&
+      (subject::HasGatewayPrefix(op.subject) || subject::HasGatewayPrefix(op.reply))) [[unlikely]]
+    return OnPrefixed(op, message, queues);
   const subject::MatchResult& match = MatchInline(context().cache, message, memo);
   SplitTraced(
       message,
@@ -235,6 +240,23 @@ void RouteSession::OnMessage(const RouteOp& op) {
         },
         trace);
   }
+}
+
+// A request from another cluster, or the response to one from this server.
+void RouteSession::OnPrefixed(const RouteOp& op, const Message& message, std::string_view queues) {
+  ReplyRouter& replies = context().gateway->replies;
+  std::optional<ReplyRouter::Request> request;
+  if (subject::HasGatewayPrefix(op.reply)) request.emplace(replies, message, op.reply);
+  if (subject::HasGatewayPrefix(op.subject)) {
+    const Origin origin = TakeMark(kForClientsOnly, queues)
+                              ? Origin::kRoute.With(Origin::kIsForClientsOnly)
+                              : Origin::kRoute;
+    return replies.Return(message,
+                          {.client = nullptr, .id = id_, .shard = core_.shard, .origin = origin});
+  }
+  if (const auto trace = TraceRequestOf(message)) return OnTraced(message, *trace, queues);
+  context().delivery->PublishRouted(message, queues, id_,
+                                    context().cache.Match(message.account, message.subject));
 }
 
 // Only a server that traces has checked that the publisher may send to the destination. What

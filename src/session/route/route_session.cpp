@@ -9,6 +9,7 @@
 #include "base/net_address.h"
 #include "delivery/delivery.h"
 #include "delivery/protocol_trace.h"
+#include "session/gateway/gateway_context.h"
 #include "session/system/barriers.h"
 
 namespace martlet::session {
@@ -49,6 +50,7 @@ void RouteSession::Detach() {
   context().drain_inbound();
   interest_.Leave();
   if (registered_) context().routes.erase(key_);
+  if (!peer_hash_.empty()) context().gateway->shared.directory.Remove(key_);
   const auto drop = [this](uint64_t barrier) {
     if (barrier != 0) context().barriers->OnPong(barrier, false);
   };
@@ -205,7 +207,15 @@ void RouteSession::Register(RouteRole role) {
   peer_traces_ = role.traces;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
   if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
+  if (context().gateway != nullptr) peer_hash_ = ReplyRouter::HashOf(role.peer_id);
+  EnterDirectory();
   interest_.Join(role);
+}
+
+void RouteSession::EnterDirectory() {
+  if (peer_hash_.empty()) return;
+  context().gateway->shared.directory.Set(
+      {.hash = peer_hash_, .key = key_, .accounts = accounts_.rule()});
 }
 
 void RouteSession::Reassign(std::string account, int64_t slot, int64_t pool_size,
@@ -214,7 +224,9 @@ void RouteSession::Reassign(std::string account, int64_t slot, int64_t pool_size
   for (const std::string& name : without) {
     if (const auto gone = context().accounts.Find(name)) interest_.Forget(*gone);
   }
-  if (accounts_.Assign(std::move(account), slot, pool_size, without)) interest_.JoinAgain();
+  if (!accounts_.Assign(std::move(account), slot, pool_size, without)) return;
+  EnterDirectory();
+  interest_.JoinAgain();
 }
 
 void RouteSession::Log(LogLevel level, std::string_view text) const {

@@ -55,6 +55,7 @@ struct RouteRole {
   bool traces = false;              // the peer traces messages
   bool leaf_origins = false;        // the peer takes LS+ and LMSG
   bool leaf_unsub_origins = false;  // both sides name the origin in LS-
+  std::string peer_id = {};
 };
 
 /// One connection to another server of the cluster.
@@ -137,6 +138,9 @@ class RouteSession final : public delivery::RouteRecipient {
   [[gnu::cold, gnu::noinline]] void OnTraced(const Message& message,
                                              const proto::TraceRequest& request,
                                              std::string_view queues);
+  [[gnu::cold, gnu::noinline]] void OnPrefixed(const proto::RouteOp& op, const Message& message,
+                                               std::string_view queues);
+  void EnterDirectory();
   void OnConnect(std::string_view text);
   void OnInfo(std::string_view text);
   void AnswerPing();
@@ -162,6 +166,7 @@ class RouteSession final : public delivery::RouteRecipient {
   const Peer peer_;
   const bool solicited_;
   std::string peer_name_;  // once it is registered
+  std::string peer_hash_;  // as in the prefix of a reply; empty: the server has no gateways
   RouteInterest interest_;
 
   Intake<proto::RouteParser> input_;

@@ -24,7 +24,7 @@ class Division {
         hops_(hops),
         message_(traced->message.view()),
         source_(traced->source) {
-    if (!IsRouted(source_.origin)) source_.client = context.clients.at(source_.id);
+    if (!IsFromPeer(source_.origin)) source_.client = context.clients.at(source_.id);
     if (source_.origin == Origin::kClient) return;
     own_hop_ = proto::FindHeader(message_.payload.substr(0, message_.header_bytes),
                                  proto::kTraceHopHeader);

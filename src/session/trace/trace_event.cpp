@@ -17,8 +17,16 @@ void BeginStep(std::string_view type, json::Writer& json) {
 }
 
 void WriteTraced(const TracedConnection& connection, json::Writer& json) {
-  enum Kind : uint8_t { kClient = 0, kRoute = 1, kLink = 4 };  // the reference's numbers
-  json.Member("kind", int{connection.is_link ? kLink : (connection.is_route ? kRoute : kClient)});
+  enum Kind : uint8_t {
+    kClient = 0,
+    kRoute = 1,
+    kGateway = 2,
+    kLink = 4
+  };  // the reference's numbers
+  Kind kind = connection.is_route ? kRoute : kClient;
+  if (connection.is_gateway) kind = kGateway;
+  if (connection.is_link) kind = kLink;
+  json.Member("kind", int{kind});
   json.Member("cid", connection.id);
   json.OptionalMember("name", connection.name);
 }
@@ -37,7 +45,7 @@ void TraceSteps::AddIngress(const TracedConnection& from, std::string_view accou
 }
 
 void TraceSteps::AddEgress(const Egress& egress) {
-  if (!egress.to.is_route && ++count_ > kMax) return;
+  if (!egress.to.is_route && !egress.to.is_gateway && ++count_ > kMax) return;
   json::Writer json(text_ += ',');
   BeginStep("eg", json);
   WriteTraced(egress.to, json);

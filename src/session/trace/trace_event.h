@@ -16,6 +16,7 @@ struct TracedConnection {
   uint64_t id = 0;
   std::string_view name;
   bool is_link = false;
+  bool is_gateway = false;
 };
 
 /// A part of the array `events`.

@@ -6,6 +6,7 @@
 #include "delivery/leaf_peer.h"
 #include "delivery/service_recipient.h"
 #include "session/client/client_session.h"
+#include "session/gateway/gateway_session.h"
 #include "session/leaf/leaf_link.h"
 #include "session/route/route_session.h"
 
@@ -36,7 +37,7 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
         message_(part_->traced->message.view()),
         source_(part_->traced->source),
         delivers_(!part_->traced->is_probe) {
-    if (source_.shard != context.shard || IsRouted(source_.origin)) return;
+    if (source_.shard != context.shard || IsFromPeer(source_.origin)) return;
     const auto publisher = context.clients.find(source_.id);
     if (publisher != context.clients.end()) source_.client = publisher->second;
   }
@@ -146,6 +147,13 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
   }
 
   void VisitRoute(const TracePart::Route& wanted) {
+    if (const auto gateway = context_.gateways.find(wanted.key);
+        gateway != context_.gateways.end()) {
+      const GatewaySession& link = AsGateway(*gateway->second);
+      return VisitPeer(wanted,
+                       {.to = {.id = link.id(), .name = link.role().peer_name, .is_gateway = true}},
+                       link.role().traces && link.role().headers);
+    }
     const auto found = context_.routes.find(wanted.key);
     if (found == context_.routes.end()) return VisitLink(wanted);
     const RouteSession& route = AsRoute(*found->second);

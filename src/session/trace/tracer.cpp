@@ -24,6 +24,7 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
   context_.operation_steps += kSteps;
   Source source = {nullptr, ingress.from.id, context_.shard};
   if (ingress.from.is_route) source.origin = Origin::kRoute;
+  if (ingress.from.is_gateway) source.origin = Origin::kGateway;
   if (ingress.from.is_link)
     source.origin = ingress.is_from_hub ? Origin::kUplink : Origin::kDownlink;
   const uint64_t number = ++traces_;

@@ -1,0 +1,58 @@
+// Which other clusters get a message. Pure.
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+#include "delivery/leaf_peer.h"
+#include "delivery/origin.h"
+#include "subject/cluster_scope.h"
+#include "subject/match_result.h"
+
+namespace martlet::delivery {
+
+inline bool IsOfGateway(const subject::Filter& filter) { return PeerOf(filter).gateway != nullptr; }
+
+inline bool MayCross(const GatewayPeer& gateway, std::string_view subject) {
+  return !subject.starts_with('$') || gateway.shares_plain.load(std::memory_order_relaxed) ||
+         !subject::IsClusterScoped(subject);
+}
+
+inline bool ReachesGateway(const GatewayPeer& gateway, std::string_view subject,
+                           const Source& source) {
+  // The response to an import has one receiver, and that is in this cluster.
+  if (source.origin.Is(Origin::kHasReturned) && subject.starts_with("_R_.")) return false;
+  return source.rules().reaches_gateways && MayCross(gateway, subject);
+}
+
+/// The filter of the cluster with the shortest round trip that has members. Null: there is none.
+inline const subject::Filter* NearestGateway(const subject::MatchResult::Group& group,
+                                             std::string_view subject, const Source& source) {
+  const subject::Filter* nearest = nullptr;
+  uint64_t shortest = UINT64_MAX;
+  for (const subject::Filter* filter : group.leaves) {
+    const GatewayPeer* const gateway = PeerOf(*filter).gateway.get();
+    if (gateway == nullptr || filter->weight() == 0 || !ReachesGateway(*gateway, subject, source))
+      continue;
+    const uint64_t round_trip = gateway->round_trip_ns.load(std::memory_order_relaxed);
+    if (round_trip >= shortest) continue;
+    shortest = round_trip;
+    nearest = filter;
+  }
+  return nearest;
+}
+
+/// Whether that cluster has announced this very inbox, so that all its servers lead there. A wider
+/// filter may be somebody else's.
+inline bool KnowsInbox(const GatewayPeer& gateway, const subject::MatchResult& match,
+                       std::string_view inbox) {
+  const size_t last_dot = inbox.rfind('.');
+  const size_t own_bytes = last_dot == inbox.find('.') ? inbox.size() : last_dot + 1;
+  return std::ranges::any_of(match.leaves, [&](const subject::Filter* filter) {
+    const LeafPeer& peer = PeerOf(*filter);
+    return peer.gateway.get() == &gateway && peer.link_key == 0 &&
+           filter->text().starts_with(inbox.substr(0, own_bytes));
+  });
+}
+
+}  // namespace martlet::delivery

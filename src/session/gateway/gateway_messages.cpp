@@ -1,0 +1,150 @@
+// The messages that come by an inbound gateway.
+
+#include <optional>
+
+#include "delivery/delivery.h"
+#include "session/gateway/gateway_context.h"
+#include "session/gateway/gateway_session.h"
+#include "session/owned_message.h"
+#include "session/routed_message.h"
+#include "session/trace/traced_runs.h"
+#include "session/trace/tracer.h"
+#include "subject/cluster_scope.h"
+
+namespace martlet::session {
+
+void GatewaySession::OnMessage(const proto::RouteOp& op) {
+  constexpr size_t kRunBytes = 65536;         // that are published in one go, at most
+  constexpr size_t kQueuesOfRunBytes = 1024;  // one message for thousands of groups is like a run
+  last_active_ns_ = context().now_ns;
+  const auto account = accounts_.Find(op.account);
+  if (!account) return;  // nobody here has it
+  const base::BufferRef memory(input_.OperationMemory());
+  if (op.subject.starts_with('$') || op.reply.starts_with('$') ||
+      subject::HasGatewayPrefix(op.subject) || subject::HasGatewayPrefix(op.reply))
+    return PublishInspected(op, *account, memory.get());
+
+  Message message = MessageOf(op, *account, memory.get());
+  std::string_view queues = op.queues;
+  const Source source = SourceOf(message, queues);
+  subject::MatchCache::Memo memo;
+  for (;;) {
+    Count(message);
+    Publish(message, queues, source, memo);
+    if (paused() || closing() || context().outbox.deferred() != 0 ||
+        queues.size() > kQueuesOfRunBytes || Logs(base::LogLevel::kTrace))
+      return;
+    const proto::PubRun run = input_.parser().TakeRun(kRunBytes);
+    if (run.count == 0) return;
+    message.payload = {run.payload, message.payload.size()};
+    message.stride = run.stride;
+    message.count = run.count;
+  }
+}
+
+inline void GatewaySession::Count(const Message& message) {
+  const uint64_t bytes = message.count * message.payload.size();
+  context().stats.gateway_in_messages.Add(message.count);
+  context().stats.gateway_in_bytes.Add(bytes);
+  CountIn(message.count, bytes);
+  ShardCore::RouteTraffic& of_account = context().GatewayTrafficOf(message.account);
+  of_account.in_msgs += message.count;
+  of_account.in_bytes += bytes;
+}
+
+// Removes the marks from `queues`.
+inline Source GatewaySession::SourceOf(Message& message, std::string_view& queues) const {
+  Source source = {.client = nullptr, .id = id(), .shard = core_.shard, .origin = Origin::kGateway};
+  if (queues.empty()) return source;
+  message.is_private = TakeMark(kPrivateMark, queues);
+  if (TakeMark(kForClientsOnly, queues))
+    source.origin = source.origin.With(Origin::kIsForClientsOnly);
+  return source;
+}
+
+// False: nobody has taken it.
+inline bool GatewaySession::Publish(const Message& run, std::optional<std::string_view> queues,
+                                    const Source& source, subject::MatchCache::Memo& memo) {
+  bool is_taken = true;
+  const auto serve = [&](const Message& part) {
+    const auto& match = context().cache.MatchAgain(part.account, part.subject, memo);
+    is_taken = context().delivery->PublishLinked(part, queues, source, match);
+    if (!is_taken) context().stats.lost_interest.Add(part.count);
+  };
+  // Only a server that traces has checked that the publisher may send to the destination. What
+  // streams send was traced before, if at all.
+  SplitTraced(run, serve, [&](const Message& one, const proto::TraceRequest& request) {
+    Tracer* const tracer = context().tracer;
+    const bool has_hop =
+        !proto::FindHeader(one.payload.substr(0, one.header_bytes), proto::kTraceHopHeader).empty();
+    if (tracer != nullptr && role_.traces && has_hop && one.shown_subject.empty() &&
+        !IsForClientsOnly(source.origin) && tracer->Takes(request)) {
+      tracer->Trace(
+          one, request,
+          {.from = {.id = id(), .name = role_.peer_name, .is_gateway = true}, .queues = queues});
+    } else if (!request.is_probe) {
+      serve(one);
+    }
+  });
+  return is_taken;
+}
+
+// For JetStream, or with the prefix of a reply.
+void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId account,
+                                      base::KeptMemory* memory) {
+  op.reply = QualifiedReply(op.reply);
+  Message message = MessageOf(op, account, memory);
+  Count(message);
+  if (!shares_plain_ && subject::IsClusterScoped(subject::WithoutGatewayPrefix(op.subject)))
+    return context().stats.refused.Add();
+  if (!shares_plain_ && subject::IsMqttCopy(op.subject)) message.reply = op.reply = {};
+  const Source source = SourceOf(message, op.queues);
+  ReplyRouter& replies = context().gateway->replies;
+  std::optional<ReplyRouter::Request> request;
+  if (subject::HasGatewayPrefix(op.reply)) request.emplace(replies, message, op.reply);
+  if (subject::HasGatewayPrefix(op.subject)) return replies.Return(message, source);
+
+  if (!own_domain_.empty() &&
+      (subject::Unqualify(op.subject, own_domain_, plain_subject_) ||
+       subject::Unqualify(op.subject, context().options->jetstream.domain, plain_subject_))) {
+    message.subject = plain_subject_;
+  }
+  // It has come for the filter of the whole domain, which names no groups, and to no other cluster.
+  const bool is_request = !own_domain_.empty() && message.subject.starts_with("$JS.API.");
+  subject::MatchCache::Memo memo;
+  if (!Publish(message, is_request ? std::nullopt : std::optional(op.queues), source, memo) &&
+      is_request) {
+    AnswerNoResponders(message);
+  }
+}
+
+// The caller's server could not know that, for instance, the consumer of a pull is gone.
+void GatewaySession::AnswerNoResponders(const Message& request) const {
+  if (request.reply.empty() || !subject::MaySend(subject::Purpose::kResponse, request.reply))
+    return;
+  const OwnedMessage status({.account = request.account, .subject = request.reply},
+                            "NATS/1.0 503\r\n\r\n", {});
+  context().delivery->PublishAs(
+      status.view(),
+      {.client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kStreamResponse},
+      context().cache.Match(request.account, request.reply));
+}
+
+// The ack subject of a nats-server names no cluster, and would not find the way back.
+std::string_view GatewaySession::QualifiedReply(std::string_view reply) {
+  const std::string_view plain = subject::WithoutGatewayPrefix(reply);
+  Message split = {.reply = plain};
+  SplitStreamReply(plain, split);
+  const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(split.reply);
+  if (!ack || !ack->cluster.empty()) return reply;
+  const LinkDirectory::Entry* const back = context().gateway->replies.FindCluster(cluster_hash_);
+  const bool is_shared = back == nullptr
+                             ? own_domain_.empty()
+                             : back->gateway->shares_plain.load(std::memory_order_relaxed);
+  if (is_shared) return reply;
+  qualified_reply_ = reply.substr(0, reply.size() - plain.size());
+  ack->AppendFor(peer_domain_, qualified_reply_);
+  return qualified_reply_.append(plain.substr(split.reply.size()));
+}
+
+}  // namespace martlet::session

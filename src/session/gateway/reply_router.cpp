@@ -1,0 +1,182 @@
+#include "session/gateway/reply_router.h"
+
+#include <cstring>
+#include <utility>
+
+#include "auth/nkey.h"
+#include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
+#include "session/departures.h"
+#include "session/shard_context.h"
+#include "subject/reserved.h"
+#include "subject/subject.h"
+
+namespace martlet::session {
+namespace {
+
+// `_GR_.<cluster>.<server>.`
+constexpr size_t kReplyHashBytes = 6;
+std::string_view ClusterHash(std::string_view prefixed) {
+  return prefixed.substr(5, kReplyHashBytes);
+}
+std::string_view ServerHash(std::string_view prefixed) {
+  return prefixed.substr(6 + kReplyHashBytes, kReplyHashBytes);
+}
+
+subject::AccountId TakeAccount(std::string_view& key) {
+  subject::AccountId account = 0;
+  std::memcpy(&account, key.data() + key.size() - sizeof account, sizeof account);
+  key.remove_suffix(sizeof account);
+  return account;
+}
+
+}  // namespace
+
+ReplyRouter::ReplyRouter(ShardContext& context, const LinkDirectory& directory)
+    : context_(context),
+      directory_(directory),
+      own_prefix_("_GR_." + HashOf(context.options->gateway.name) + "." +
+                  HashOf(context.settings->info.server_id) + ".") {}
+
+std::string ReplyRouter::HashOf(std::string_view name) {
+  return auth::ShortHash(name).substr(0, kReplyHashBytes);
+}
+
+const LinkDirectory::Entry* ReplyRouter::FindCluster(std::string_view hash) {
+  for (const LinkDirectory::Entry& link : directory_.Read(links_)) {
+    if (link.gateway != nullptr && link.hash == hash) return &link;
+  }
+  return nullptr;
+}
+
+subject::RouteKey ReplyRouter::RouteTo(std::string_view server_hash, subject::AccountId account) {
+  for (const LinkDirectory::Entry& link : directory_.Read(links_)) {
+    if (link.gateway == nullptr && link.hash == server_hash &&
+        link.accounts.Has(context_.accounts[account].name))
+      return link.key;
+  }
+  return 0;
+}
+
+// Requests ---------------------------------------------------------------------------------------
+
+ReplyRouter::Request::Request(ReplyRouter& router, const Message& message,
+                              std::string_view prefixed)
+    : context_(router.context_) {
+  prefixed = prefixed.substr(0, subject::kGatewayPrefixBytes + message.reply.size());
+  router.Await(message.account, prefixed);
+  context_.delivery->peers().set_prefixed_reply(prefixed);
+}
+
+ReplyRouter::Request::~Request() { context_.delivery->peers().set_prefixed_reply({}); }
+
+// As interest in the index, it serves every responder: clients, streams and imports.
+void ReplyRouter::Await(subject::AccountId account, std::string_view prefixed) {
+  constexpr size_t kPrefixesMax = 4096;  // each stands for a server
+  const std::string_view plain = subject::WithoutGatewayPrefix(prefixed);
+  const LinkDirectory::Entry* const link = FindCluster(ClusterHash(prefixed));
+  if (link == nullptr || !subject::IsValidLiteral(plain) ||
+      delivery::KnowsInbox(*link->gateway, context_.cache.MatchOnce(account, plain), plain))
+    return;
+  key_.assign(prefixed).append(reinterpret_cast<const char*>(&account), sizeof account);
+  const std::string_view plain_key = subject::WithoutGatewayPrefix(key_);
+  const std::string_view prefix = prefixed.substr(0, subject::kGatewayPrefixBytes);
+  const auto* const known = replies_.Find(plain_key);
+  if (known != nullptr && known->prefix() != prefix) End(replies_.Remove(plain_key));
+  auto interest = awaited_.find(prefix);
+  if (interest != awaited_.end() && interest->second->key() != link->key) {
+    // The link was made again. The earlier replies end with their time, and find nothing here.
+    context_.departures->Add(std::move(interest->second), 0);
+    awaited_.erase(std::exchange(interest, awaited_.end()));
+  }
+  if (interest == awaited_.end()) {
+    if (awaited_.size() >= kPrefixesMax) return;
+    LeafPeerPointer peer(new LeafPeer());
+    peer->holder = leaf::Holder::kGateway;
+    peer->gateway = link->gateway;
+    peer->gateway_mark = delivery::kGatewayMark + std::string(prefix);
+    peer->link_key = link->key;
+    auto opened = std::make_unique<RemoteInterest>(context_, link->key, std::move(peer));
+    interest = awaited_.emplace(prefix, std::move(opened)).first;
+  }
+  interest->second->Add(account, plain, {}, 1);
+  replies_.Add(key_, context_.timers.now());
+  EndOld();
+}
+
+void ReplyRouter::End(const leaf::GatewayReplies::Reply& reply) {
+  const auto interest = awaited_.find(reply.prefix());
+  if (interest == awaited_.end()) return;
+  std::string_view plain = reply.plain();
+  const subject::AccountId account = TakeAccount(plain);
+  interest->second->Remove(account, plain, {});
+  if (interest->second->size() == 0) awaited_.erase(interest);
+}
+
+void ReplyRouter::EndOld() {
+  constexpr uint64_t kSweepMs = 50;
+  while (const auto ended = replies_.TakeEnded(context_.timers.now())) End(*ended);
+  if (!replies_.empty() && !timer_.armed()) context_.timers.Arm(timer_, kSweepMs);
+}
+
+void ReplyRouter::Close() {
+  timer_.Disarm();
+  awaited_.clear();
+}
+
+// Responses --------------------------------------------------------------------------------------
+
+void ReplyRouter::Return(Message message, const Source& source) {
+  const std::string_view prefixed = message.subject;
+  if (ClusterHash(prefixed) != ClusterHash(own_prefix_)) {
+    const LinkDirectory::Entry* const link = FindCluster(ClusterHash(prefixed));
+    if (link == nullptr ||
+        !delivery::ReachesGateway(*link->gateway, subject::WithoutGatewayPrefix(prefixed), source))
+      return context_.stats.lost_interest.Add();
+    return Send(link->key, message, source);
+  }
+  if (!IsRouted(source.origin) && ServerHash(prefixed) != ServerHash(own_prefix_)) {
+    if (const subject::RouteKey route = RouteTo(ServerHash(prefixed), message.account))
+      return Send(route, message, source);
+  }
+  message.subject = subject::WithoutGatewayPrefix(prefixed);
+  Source anew = source;
+  if (IsFromPeer(source.origin)) {
+    anew.origin = Origin::kGateway.With(Origin::kHasReturned);
+    if (IsForClientsOnly(source.origin)) anew.origin = anew.origin.With(Origin::kIsForClientsOnly);
+  }
+  if (!context_.delivery->PublishAs(message, anew,
+                                    context_.cache.Match(message.account, message.subject)))
+    context_.stats.lost_interest.Add();
+}
+
+void ReplyRouter::Send(subject::RouteKey key, const Message& message, const Source& source) {
+  context_.delivery->peers().AddTarget(key, {});
+  context_.delivery->peers().SendToTargets(message, source);
+}
+
+// An upgrade -------------------------------------------------------------------------------------
+
+void ReplyRouter::Export(handover::Writer& out) const {
+  const handover::Writer::Group all(out);
+  for (const leaf::GatewayReplies::Reply& reply : replies_.all()) {
+    std::string_view prefixed = reply.prefixed;
+    out.Number(TakeAccount(prefixed));
+    out.Text(prefixed);
+  }
+}
+
+void ReplyRouter::Import(handover::Reader& in) {
+  for (handover::Reader all = in.Group(); all.more();) {
+    const subject::AccountId account = context_.accounts.Read(all);
+    const std::string_view prefixed = all.Text();
+    if (subject::HasGatewayPrefix(prefixed)) imported_.emplace_back(account, prefixed);
+  }
+}
+
+// Their time begins again, since the responses could not pass during the pause.
+void ReplyRouter::FinishImport() {
+  for (const auto& [account, prefixed] : std::exchange(imported_, {})) Await(account, prefixed);
+}
+
+}  // namespace martlet::session

@@ -1,0 +1,76 @@
+// Leads responses back to callers in other clusters.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/timer_wheel.h"
+#include "leaf/gateway_replies.h"
+#include "session/gateway/link_directory.h"
+#include "session/interest/remote_interest.h"
+
+namespace martlet::session {
+
+/// A request can overtake the interest in its reply subject, which takes another connection. So its
+/// reply gets a prefix that names the caller's cluster and server. Receivers see it without. For
+/// two seconds the link to that cluster counts as interested in it, and what is sent there gets the
+/// prefix back until the real interest has come; see delivery::LeafFanout.
+///
+/// Thread: its shard's.
+/// Bound:  that of leaf::GatewayReplies.
+/// Source: reference trackGWReply, handleGatewayReply.
+class ReplyRouter {
+ public:
+  ReplyRouter(ShardContext& context, const LinkDirectory& directory);
+
+  /// Of a cluster's name or a server's id, as in a prefix.
+  static std::string HashOf(std::string_view name);
+  const std::string& own_prefix() const { return own_prefix_; }
+  /// Null: there is no outbound link to the cluster with that hash. Valid until the next call.
+  const LinkDirectory::Entry* FindCluster(std::string_view hash);
+
+  /// While it lives, the message is being delivered, and keeps its prefix for other servers.
+  class Request {
+   public:
+    /// `prefixed` begins with the prefix and the message's reply, and they share that memory.
+    Request(ReplyRouter& router, const Message& message, std::string_view prefixed);
+    ~Request();
+    Request(const Request&) = delete;
+    Request& operator=(const Request&) = delete;
+
+   private:
+    ShardContext& context_;
+  };
+
+  /// Passes a message whose subject has a prefix towards the caller. `source` is a gateway, a route
+  /// or a link.
+  void Return(Message message, const Source& source);
+
+  /// Forgets all callers.
+  void Close();
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
+  /// REQUIRES: all shards have imported their links.
+  void FinishImport();
+
+ private:
+  void Await(subject::AccountId account, std::string_view prefixed);
+  void End(const leaf::GatewayReplies::Reply& reply);
+  void EndOld();
+  subject::RouteKey RouteTo(std::string_view server_hash, subject::AccountId account);
+  void Send(subject::RouteKey key, const Message& message, const Source& source);
+
+  ShardContext& context_;
+  const LinkDirectory& directory_;
+  LinkDirectory::Copy links_;
+  const std::string own_prefix_;
+  leaf::GatewayReplies replies_;  // each with its account's bytes at the end
+  std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;  // by prefix
+  std::vector<std::pair<subject::AccountId, std::string>> imported_;
+  std::string key_;
+  base::Timer timer_ = base::Timer::Bind<&ReplyRouter::EndOld>(this);
+};
+
+}  // namespace martlet::session
