@@ -13,6 +13,7 @@ fuzz_targets = [
   ['cpu_list', base_dep],
   ['fast_batch', jetstream_dep],
   ['frame', store_dep],
+  ['gateway_session', [session_dep, gtest_dep]],
   ['handover', [server_dep, fake_kernel_dep, gtest_dep]],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
@@ -59,7 +60,7 @@ if get_option('companion')
 endif
 
 # Disks and worlds that unit tests have as well.
-fuzz_includes = include_directories('../unit/store', '../unit/jetstream')
+fuzz_includes = include_directories('../unit/store', '../unit/jetstream', '../unit/session')
 
 replay_main = static_library('replay_main', 'replay_main.cpp', override_options: test_options)
 

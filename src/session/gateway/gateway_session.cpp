@@ -146,7 +146,10 @@ void GatewaySession::Execute(const proto::RouteOp& op) {
     case RouteOpKind::kRoutedSub:
     case RouteOpKind::kRoutedUnsub:
       if (interest_ != nullptr) return OnInterest(op);
-      break;
+      if (!is_registered_) break;
+      return Refuse(
+          "Received " + std::string(proto::VerbOf(op.kind)) + " from gateway on inbound connection",
+          CloseReason::kProtocolViolation);
     case RouteOpKind::kConnect:
       return OnConnect(op.argument);
     case RouteOpKind::kInfo:

@@ -215,6 +215,8 @@ class World {
         switch (KindOf(record)) {
           case RecordKind::kInterest:
             return interest.OnRecord(DecodePlain<InterestRecord>(record));
+          case RecordKind::kPeerInterest:
+            return interest.OnPeerInterest(PeerInterest::Decode(record));
           case RecordKind::kBarrier:
             return barriers.OnRecord(DecodePlain<BarrierRecord>(record));
           case RecordKind::kBarrierDone:

@@ -1,0 +1,235 @@
+// Gateways: what one cluster tells another, and which messages cross.
+#include "gateway.h"
+
+#include <set>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "route.h"
+#include "session/gateway/cluster_interest.h"
+
+namespace martlet::session {
+namespace {
+
+constexpr gateway::StreamTerms kOwnStreams = {.shares_plain = false, .has_domain = true};
+
+std::string PrefixOf(std::string_view cluster, std::string_view server) {
+  return "_GR_." + ReplyRouter::HashOf(cluster) + "." + ReplyRouter::HashOf(server) + ".";
+}
+
+// Without the commands in front of an account.
+std::string InterestIn(std::string text) {
+  for (size_t at; (at = text.find("INFO ")) != text.npos;)
+    text.erase(at, text.find('\n', at) + 1 - at);
+  return text;
+}
+
+class GatewayTest : public testing::Test, public GatewayWorld {};
+
+TEST_F(GatewayTest, TheHashOfANameIsThatOfTheReference) {
+  EXPECT_EQ(ReplyRouter::HashOf("A"), "NUmM6c");
+}
+
+TEST_F(GatewayTest, OnlyTheFirstAndTheLastOfAClusterAreAnnounced) {
+  Client& client = world().Connect(1);
+  Feed(client, "SUB old 1\r\n");
+  Gateway& link = Inbound("B");
+  const std::string first = link.Take();
+  EXPECT_LT(first.find(R"("gateway_cmd":3,"gateway_cmd_payload":"JEc=")"), first.find("RS+"));
+  EXPECT_EQ(InterestIn(first), "RS+ $G old\r\n");
+
+  Route route(world().context(0), 50);
+  route.session.Register(Unpooled());
+  Feed(route, "RS+ $G jobs w 5\r\nRS+ $G old\r\n");
+  Feed(client, "SUB jobs w 2\r\nUNSUB 1\r\n");
+  EXPECT_EQ(link.Take(), "RS+ $G jobs w 1\r\n");
+  Feed(route, "RS- $G jobs w\r\nRS- $G old\r\n");
+  EXPECT_EQ(link.Take(), "RS- $G old\r\n");
+}
+
+TEST_F(GatewayTest, NothingOfOneClusterGoesOnToAThird) {
+  Gateway& from_b = Inbound("B");
+  Gateway& to_c = Outbound("C");
+  Route route(world().context(0), 50);
+  route.session.Register(Unpooled());
+  Feed(to_c, "RS+ $G a\r\nRS+ $G a w 1\r\n");
+  EXPECT_EQ(from_b.Take() + route.Take(), "");
+  Feed(from_b, "RMSG $G a | w 1\r\nx\r\n");
+  Feed(route, "RMSG $G a | w 1\r\nx\r\n");
+  EXPECT_EQ(to_c.Take(), "");
+}
+
+TEST_F(GatewayTest, AGroupTakesTheOwnClusterAndThenTheNearest) {
+  Gateway& far = Outbound("B");
+  Gateway& near = Outbound("C");
+  world().Advance(1300);
+  Feed(near, "PONG\r\nRS+ $G a w 1\r\n");
+  world().Advance(300);
+  Feed(far, "PONG\r\nRS+ $G a w 1\r\n");
+  ASSERT_EQ(near.Take() + far.Take(), "PING\r\nPING\r\n");
+  Client& client = world().Connect(0);
+  const std::string three = "PUB a 1\r\nx\r\nPUB a 1\r\nx\r\nPUB a 1\r\nx\r\n";
+  const std::string crossed = "RMSG $G a | w 1\r\nx\r\n";
+  Feed(client, three);
+  EXPECT_EQ(near.Take(), crossed + crossed + crossed);
+  EXPECT_EQ(far.Take(), "");
+  Feed(near, "RS- $G a w\r\n");
+  Feed(client, three);
+  EXPECT_EQ(far.Take(), crossed + crossed + crossed);
+  Feed(client, "SUB a w 1\r\n" + three);
+  EXPECT_EQ(near.Take() + far.Take(), "");
+}
+
+TEST_F(GatewayTest, OnlyAYoungInboxGetsThePrefix) {
+  Gateway& link = Outbound("B");
+  Feed(link, "RS+ $G svc\r\n");
+  Client& client = world().Connect(0);
+  Feed(client, "SUB in.box.* 1\r\nPUB svc in.box.1 0\r\n\r\nPUB svc other 0\r\n\r\n");
+  const std::string prefixed = PrefixOf("A", "NTEST") + "in.box.1";
+  EXPECT_EQ(link.Take(), "RMSG $G svc " + prefixed + " 0\r\n\r\nRMSG $G svc other 0\r\n\r\n");
+  Feed(Inbound("B"), "RMSG $G " + prefixed + " 1\r\nx\r\n");
+  EXPECT_EQ(client.Take(), "MSG in.box.1 1 1\r\nx\r\n");
+  world().Advance(2100);
+  Feed(client, "PUB svc in.box.2 0\r\n\r\n");
+  EXPECT_EQ(link.Take(), "PING\r\nRMSG $G svc in.box.2 0\r\n\r\n");
+}
+
+TEST_F(GatewayTest, AResponseHasThePrefixUntilTheCallersOwnInterestHasCome) {
+  Gateway& out = Outbound("B");
+  Client& service = world().Connect(1);
+  Route route(world().context(1), 50);
+  route.session.Register(Unpooled());
+  Feed(service, "SUB svc 1\r\n");
+  Feed(route, "RS+ $G svc\r\n");
+  route.Take();
+  const std::string prefixed = PrefixOf("B", "NB") + "in.box.1";
+  Feed(Inbound("B"), "RMSG $G svc " + prefixed + " 0\r\n\r\n");
+  EXPECT_EQ(service.Take(), "MSG svc 1 in.box.1 0\r\n\r\n");
+  EXPECT_EQ(route.Take(), "RMSG $G svc " + prefixed + " 0\r\n\r\n");
+
+  Feed(out, "RS+ $G in.>\r\n");
+  Feed(service, "PUB in.box.1 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G " + prefixed + " 0\r\n\r\n");
+  Feed(out, "RS+ $G in.box.*\r\n");
+  Feed(service, "PUB in.box.1 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G in.box.1 0\r\n\r\n");
+}
+
+TEST_F(GatewayTest, AResponseForAnotherServerTakesItsRouteWithoutInterest) {
+  Route route(world().context(1), 50);
+  RouteRole role = Unpooled();
+  role.peer_id = "NPEER";
+  route.session.Register(role);
+  Gateway& link = Inbound("B");
+  const std::string line = "RMSG $G " + PrefixOf("A", "NPEER") + "in 0\r\n\r\n";
+  Feed(link, line + "RMSG $G " + PrefixOf("C", "NPEER") + "in 0\r\n\r\n");
+  EXPECT_EQ(route.Take(), line);
+}
+
+TEST_F(GatewayTest, TheJetStreamOfANatsServerIsReachedOnlyByItsClustersName) {
+  Gateway& out = Outbound("B", kOwnStreams);
+  Feed(out, "RS+ $G $JS.ACK.S.c.*.*.*.*.*\r\nRS+ $G $JS.API.CONSUMER.MSG.NEXT.S.c\r\n");
+  Client& client = world().Connect(0);
+  Feed(client, "SUB in 1\r\n");
+  Feed(Inbound("B", kOwnStreams), "RMSG $G in $JS.ACK.S.c.1.2.3.4.5@s 0\r\n\r\n");
+  EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.5 0\r\n\r\n");
+  Feed(client, "PUB $JS.ACK.S.c.9.9.9.9.9 0\r\n\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.c 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "");
+  Feed(client,
+       "PUB $JS.ACK.B._.S.c.1.2.3.4.5 0\r\n\r\nPUB $JS.B.API.CONSUMER.MSG.NEXT.S.c 0\r\n\r\n");
+  EXPECT_EQ(
+      out.Take(),
+      "RMSG $G $JS.ACK.S.c.1.2.3.4.5 0\r\n\r\nRMSG $G $JS.API.CONSUMER.MSG.NEXT.S.c 0\r\n\r\n");
+}
+
+TEST_F(GatewayTest, ANatsServerReachesThisJetStreamOnlyByTheClustersName) {
+  Client& streams = world().Connect(1);
+  Feed(streams, "SUB $JS.API.* 1\r\n");
+  Gateway& link = Inbound("B", kOwnStreams);
+  EXPECT_EQ(InterestIn(link.Take()), "RS+ $G $JS.A.API.>\r\nRS+ $G $JS.ACK.A._.*.*.*.*.*.*.*\r\n");
+  Feed(link, "RMSG $G $JS.API.INFO 1\r\nb\r\nRMSG $G $JS.A.API.INFO 1\r\na\r\n");
+  EXPECT_EQ(streams.Take(), "MSG $JS.API.INFO 1 1\r\na\r\n");
+  link.session.SetStreamTerms({});
+  EXPECT_EQ(link.Take(),
+            "RS- $G $JS.A.API.>\r\nRS- $G $JS.ACK.A._.*.*.*.*.*.*.*\r\nRS+ $G $JS.API.*\r\n");
+}
+
+TEST_F(GatewayTest, TheWrongDirectionClosesTheLink) {
+  Gateway& in = Inbound("B");
+  Gateway& out = Outbound("B");
+  Feed(in, "RS+ $G a\r\n");
+  Feed(out, "RMSG $G a 0\r\n\r\n");
+  EXPECT_TRUE(in.session.closing());
+  EXPECT_TRUE(out.session.closing());
+}
+
+class GatewayPressure : public testing::Test, public GatewayWorld {
+ protected:
+  static constexpr size_t kLimit = 1 << 20;
+  GatewayPressure() : GatewayWorld(Limited()) { Feed(link, "RS+ $G a\r\n"); }
+  static Options Limited() {
+    Options options;
+    options.max_pending_bytes = kLimit;
+    return options;
+  }
+  void Publish() { Feed(client, "PUB a 50000\r\n" + std::string(50000, 'x') + "\r\n"); }
+
+  Gateway& link = Outbound("B");
+  Client& client = world().Connect(0);
+};
+
+TEST_F(GatewayPressure, ASlowRegionIsClosedAndHoldsNobody) {
+  for (int i = 0; i < 30 && !link.session.closing(); ++i) {
+    Publish();
+    ASSERT_FALSE(client.session.paused());
+    link.Take(1000);
+    world().Advance(20);
+  }
+  EXPECT_EQ(link.session.close_reason(), CloseReason::kSlowConsumerPendingBytes);
+}
+
+TEST_F(GatewayPressure, ABurstWaitsForAFastRegionUntilThatStops) {
+  for (int i = 0; i < 30 && !client.session.paused(); ++i) {
+    Publish();
+    link.Take(10000);
+    world().Advance(5);
+  }
+  EXPECT_TRUE(client.session.paused());
+  world().Advance(1000);
+  EXPECT_FALSE(client.session.paused());
+  EXPECT_FALSE(link.session.closing());
+}
+
+struct Hearer final : ClusterInterest::Listener {
+  void Tell(const ClusterInterest::Wanted& wanted, bool on) override {
+    const std::string name(wanted.subject);
+    EXPECT_TRUE(on ? known.insert(name).second : known.erase(name) == 1) << name;
+  }
+  std::set<std::string> known;
+};
+
+TEST(ClusterInterestTest, ANewcomerEndsWithWhatIsWantedWhateverChangesMeanwhile) {
+  base::Random random(1);
+  for (int round = 0; round < 50; ++round) {
+    ClusterInterest table;
+    std::set<std::pair<std::string, uint64_t>> held;
+    Hearer hearer;
+    for (int step = 0; step < 400; ++step) {
+      const std::pair one(std::to_string(random.Below(40)), uint64_t{random.Below(3)});
+      const bool on = random.Below(3) == 0;
+      table.Set(one.second, {0, one.first, {}}, on);
+      on ? (void)held.insert(one) : (void)held.erase(one);
+      if (step == 100) table.Add(hearer);
+      if (step > 100 && step % 8 == 0) table.Continue(hearer, 2);
+    }
+    std::set<std::string> wanted;
+    for (const auto& [name, holder] : held) wanted.insert(name);
+    ASSERT_TRUE(hearer.knows_all());
+    EXPECT_EQ(hearer.known, wanted);
+  }
+}
+
+}  // namespace
+}  // namespace martlet::session
