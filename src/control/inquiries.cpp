@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/advertised_address.h"
 #include "base/check.h"
 #include "base/cpus.h"
 #include "control/shard_metrics.h"
@@ -124,15 +125,20 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           },
           [&](monitor::StatszQuery&) {
             // Tools find the servers by this request, so it is never refused.
-            if (cluster_ == nullptr || !HasRoom(clients_))
+            if ((cluster_ == nullptr && gateways_ == nullptr) || !HasRoom(clients_))
               return asker.Respond(monitor::Statsz(LookFor(asker), {}));
-            Begin(asker, std::make_unique<monitor::StatszInquiry>(shards, Links()));
+            Begin(asker,
+                  std::make_unique<monitor::StatszInquiry>(shards, Links(), gateways_ != nullptr));
           },
           [&](monitor::ClientCommand& command) {
             Begin(asker, std::make_unique<monitor::ClientCommandInquiry>(command, shards));
           },
           [&](monitor::RoutezQuery& query) {
             Begin(asker, std::make_unique<monitor::RoutezInquiry>(query, shards, Links()));
+          },
+          [&](monitor::GatewayzQuery& query) {
+            Begin(asker, std::make_unique<monitor::GatewayzInquiry>(
+                             std::move(query), gateways_ == nullptr ? 0 : shards));
           },
           [&](monitor::LeafzQuery& query) {
             Begin(asker, std::make_unique<monitor::LeafzInquiry>(std::move(query), shards));
@@ -374,6 +380,12 @@ monitor::Totals Inquiries::Sums() const {
     sums.leaf_subscriptions += stats->leaf_subscriptions.Get();
     sums.leaf_subscriptions_made += stats->leaf_subscriptions_made.Get();
     sums.linked_servers += stats->linked_servers.Get();
+    sums.gateway_in_msgs += stats->gateway_in_messages.Get();
+    sums.gateway_in_bytes += stats->gateway_in_bytes.Get();
+    sums.gateway_out_msgs += stats->gateway_out_messages.Get();
+    sums.gateway_out_bytes += stats->gateway_out_bytes.Get();
+    sums.slow_gateways += stats->slow_gateways.Get();
+    sums.stale_gateways += stats->stale_gateways.Get();
     sums.lost_interest += stats->lost_interest.Get();
     sums.lost_routes += stats->lost_routes.Get();
     sums.longest_turn_ns = std::max(sums.longest_turn_ns, stats->longest_turn_ns.Get());
@@ -404,6 +416,24 @@ std::vector<monitor::RouteLink> Inquiries::Links() const {
   return links;
 }
 
+std::optional<monitor::GatewaySnapshot> Inquiries::LookAtGateways() const {
+  if (gateways_ == nullptr) return std::nullopt;
+  const auto advertised = base::ParseAdvertisedAddress(gateways_->url());
+  monitor::GatewaySnapshot snapshot = {.port = gateways_->port()};
+  if (advertised.ok()) {
+    snapshot.advertised_host = advertised->host;
+    snapshot.advertised_port = static_cast<uint16_t>(advertised->port);
+  }
+  for (gateway::RemoteView& view : gateways_->Remotes()) {
+    snapshot.clusters.push_back({.name = std::move(view.name),
+                                 .is_configured = view.is_configured,
+                                 .addresses = std::move(view.urls),
+                                 .down_ms = view.down_ms,
+                                 .error = std::move(view.error)});
+  }
+  return snapshot;
+}
+
 monitor::AccountView Inquiries::LookAtAccounts() const {
   return {
       shared_.catalog, [&accounts = shared_.interconnect.accounts()](subject::AccountId id) {
@@ -421,6 +451,7 @@ monitor::AccountView Inquiries::LookAtAccounts() const {
 monitor::ServerSnapshot Inquiries::LookFor(const Asker& asker) {
   monitor::ServerSnapshot server = Look();
   server.over_nats = asker.is_over_nats();
+  server.hides_jetstream = asker.is_event() && gateways_ != nullptr;
   return server;
 }
 
@@ -470,7 +501,9 @@ monitor::ServerSnapshot Inquiries::Look() {
       .connect_line_bytes_max = settings_->connect_line_bytes_max,
       .streams = Streams(),
       .unresolved_accounts = unresolved_,
-      .tuning = LookAtTuning(shared_)};
+      .tuning = LookAtTuning(shared_),
+      .gateway = LookAtGateways(),
+      .gateway_tls_not_after_ns = NotAfter(settings_->listeners.gateway_tls)};
 }
 
 }  // namespace martlet::control

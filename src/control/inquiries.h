@@ -34,6 +34,8 @@ class Asker {
   virtual void Respond(http::Response response) = 0;
   /// See ServerSnapshot::over_nats.
   virtual bool is_over_nats() const { return false; }
+  /// Whether the answer is published as an event, which all servers read.
+  virtual bool is_event() const { return false; }
 
  protected:
   ~Asker() = default;
@@ -74,6 +76,7 @@ class Inquiries {
 
   /// The server as it is now.
   monitor::ServerSnapshot Look();
+  monitor::ServerSnapshot LookFor(const Asker& asker);
 
   /// Uses these settings from now on.
   void ShowSettings(const session::ServerSettings& settings) { settings_ = &settings; }
@@ -115,7 +118,6 @@ class Inquiries {
     base::Timer timeout = base::Timer::Bind<&Queue::OnTimeout>(this);  // of a stream shard
   };
 
-  monitor::ServerSnapshot LookFor(const Asker& asker);
   bool HasRoom(const Queue& queue) const;
   bool HasRoomForAnswer(const Queue& queue) const {
     return &queue == &health_ || answer_bytes_ <= kAnswerBytesMax;
@@ -139,6 +141,7 @@ class Inquiries {
   std::vector<monitor::RemoteState> Remotes() const;
   monitor::Totals Sums() const;
   std::vector<monitor::RouteLink> Links() const;
+  std::optional<monitor::GatewaySnapshot> LookAtGateways() const;
   monitor::AccountView LookAtAccounts() const;
 
   shard::Shared& shared_;

@@ -16,6 +16,7 @@ struct CounterRow {
   std::string_view label;
   std::string_view value;
   base::Counter ShardStats::*counter;
+  base::Counter ShardStats::*plus = nullptr;
 };
 
 // clang-format off
@@ -24,30 +25,37 @@ constexpr CounterRow kCounterRows[] = {
         "kind", "client", &ShardStats::in_messages},
     {{}, "kind", "route", &ShardStats::route_in_messages},
     {{}, "kind", "leaf", &ShardStats::leaf_in_messages},
+    {{}, "kind", "gateway", &ShardStats::gateway_in_messages},
     {{"martlet_received_bytes_total", "Payloads and headers of the received messages."},
         "kind", "client", &ShardStats::in_bytes},
     {{}, "kind", "route", &ShardStats::route_in_bytes},
     {{}, "kind", "leaf", &ShardStats::leaf_in_bytes},
+    {{}, "kind", "gateway", &ShardStats::gateway_in_bytes},
     {{"martlet_sent_messages_total", "Messages to clients and to other servers."},
         "kind", "client", &ShardStats::out_messages},
     {{}, "kind", "route", &ShardStats::route_out_messages},
     {{}, "kind", "leaf", &ShardStats::leaf_out_messages},
+    {{}, "kind", "gateway", &ShardStats::gateway_out_messages},
     {{"martlet_sent_bytes_total", "Payloads and headers of the sent messages."},
         "kind", "client", &ShardStats::out_bytes},
     {{}, "kind", "route", &ShardStats::route_out_bytes},
     {{}, "kind", "leaf", &ShardStats::leaf_out_bytes},
+    {{}, "kind", "gateway", &ShardStats::gateway_out_bytes},
     {{"martlet_connections", "Open connections."},
         "kind", "client", &ShardStats::connections},
     {{}, "kind", "route", &ShardStats::routes},
     {{}, "kind", "leaf", &ShardStats::leaves},
+    {{}, "kind", "gateway", &ShardStats::outbound_gateways, &ShardStats::inbound_gateways},
     {{"martlet_subscriptions", "Subscriptions of clients, and the interest of other servers."},
         "kind", "client", &ShardStats::subscriptions},
     {{}, "kind", "route", &ShardStats::remote_subscriptions},
     {{}, "kind", "leaf", &ShardStats::leaf_subscriptions},
+    {{}, "kind", "gateway", &ShardStats::gateway_subscriptions},
     {{"martlet_slow_consumers_total", "Connections that were closed because they read too slowly."},
         "kind", "client", &ShardStats::slow_consumers},
     {{}, "kind", "route", &ShardStats::slow_routes},
     {{}, "kind", "leaf", &ShardStats::slow_leaves},
+    {{}, "kind", "gateway", &ShardStats::slow_gateways},
     {{"martlet_accepted_connections_total", "Clients that have connected."},
         {}, {}, &ShardStats::total_connections},
     {{"martlet_publisher_stalls_total", "Pauses of publishers for a slow subscriber."},
@@ -108,9 +116,10 @@ void WriteCounterRows(std::span<const CounterRow> rows, const shard::Shared& sha
                       metrics::Exposition& out) {
   for (const CounterRow& row : rows) {
     if (!row.metric.name.empty()) out.Family(row.metric);
-    out.Sample(row.label.empty() ? Labels() : Labels().With(row.label, row.value),
-               SumOf(
-                   shared, [&](const ShardStats& one) -> auto& { return one.*row.counter; }));
+    uint64_t sum = 0;
+    for (const ShardStats* stats : shared.stats)
+      sum += (stats->*row.counter).Get() + (row.plus == nullptr ? 0 : (stats->*row.plus).Get());
+    out.Sample(row.label.empty() ? Labels() : Labels().With(row.label, row.value), sum);
   }
 }
 

@@ -20,7 +20,7 @@ namespace {
 // A single server stays asleep unless somebody can log in to its system account.
 bool MayHaveListeners(const Options& options) {
   return !options.system_account.empty() &&
-         (options.cluster.port != 0 || options.leafnodes.port != 0 ||
+         (options.cluster.port != 0 || options.gateway.port != 0 || options.leafnodes.port != 0 ||
           !options.leafnodes.remotes.empty() || !options.access.operators.empty() ||
           std::ranges::count(options.access.accounts, options.system_account,
                              &AccountOptions::name) > 0);
@@ -32,11 +32,15 @@ class SystemDesk::Question final : public Asker {
  public:
   /// `member` is the name of the answer in its envelope; empty: it has none, nor an error.
   Question(SystemDesk& desk, Request request, std::string_view member)
-      : desk_(desk), request_(std::move(request)), member_(member) {
+      : desk_(desk),
+        request_(std::move(request)),
+        member_(member),
+        is_event_(request_->reply.starts_with("$SYS.SERVER.")) {
     desk_.of_accounts_running_ += request_->is_of_account();
   }
 
   bool is_over_nats() const override { return true; }
+  bool is_event() const override { return is_event_; }
   const session::SystemRequest& request() const { return *request_; }
   void Respond(http::Response response) override {
     const auto self = desk_.questions_.extract(this);  // it ends with this call
@@ -47,14 +51,15 @@ class SystemDesk::Question final : public Asker {
       return desk_.Answer(std::move(request_),
                           response.status == 200 ? std::move(response.body) : "");
     }
-    desk_.Answer(std::move(request_),
-                 monitor::Enveloped(desk_.inquiries_.Look(), response, ++desk_.sequence_, member_));
+    desk_.Answer(std::move(request_), monitor::Enveloped(desk_.inquiries_.LookFor(*this), response,
+                                                         ++desk_.sequence_, member_));
   }
 
  private:
   SystemDesk& desk_;
   Request request_;
   const std::string_view member_;
+  const bool is_event_;
 };
 
 SystemDesk::SystemDesk(Inquiries& inquiries, base::TimerWheel& timers,

@@ -26,9 +26,9 @@ void WriteData(std::string_view name, const AccountTotals& clients, const Accoun
                TrafficMember messages, TrafficMember bytes, json::Writer& json) {
   json.Key(name);
   json.BeginObject();
-  json.Member("msgs", clients.*messages + sum.routes.*messages);
-  json.Member("bytes", clients.*bytes + sum.routes.*bytes);
-  proto::WriteTraffic("gateways", 0, 0, json);
+  json.Member("msgs", clients.*messages + sum.routes.*messages + sum.gateways.*messages);
+  json.Member("bytes", clients.*bytes + sum.routes.*bytes + sum.gateways.*bytes);
+  proto::WriteTraffic("gateways", sum.gateways.*messages, sum.gateways.*bytes, json);
   proto::WriteTraffic("routes", sum.routes.*messages, sum.routes.*bytes, json);
   proto::WriteTraffic("leafs", sum.of_links.*messages, sum.of_links.*bytes, json);
   json.EndObject();

@@ -87,14 +87,14 @@ std::string_view MqttVersionText(uint8_t level) {
   return level == 3 ? "3.1" : level == 4 ? "3.1.1" : "5.0";
 }
 
-void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
+void WriteConnection(const ConnectionInfo& info, std::string_view kind, const ConnzQuery& query,
                      const ServerSnapshot& server, json::Writer& json) {
   const bool is_open = info.stop_ns == 0;
   const int64_t now_ns = is_open ? server.now_ns : info.stop_ns;
   json.BeginObject();
   json.Member("cid", info.cid);
-  json.Member("kind", info.link ? "Leafnode" : "Client");
-  if (!info.link) json.Member("type", TypeOf(info));
+  json.Member("kind", kind);
+  if (kind == "Client") json.Member("type", TypeOf(info));
   json.Member("ip", info.ip);
   json.Member("port", info.port);
   if (info.process) {
@@ -152,6 +152,11 @@ void WriteConnection(const ConnectionInfo& info, const ConnzQuery& query,
 }
 
 }  // namespace
+
+void WriteGatewayConnection(const ConnectionInfo& info, const ServerSnapshot& server,
+                            json::Writer& json) {
+  WriteConnection(info, "Gateway", {}, server, json);
+}
 
 void WriteProxy(std::string_view key, json::Writer& json) {
   if (key.empty()) return;
@@ -414,7 +419,8 @@ http::Response ConnzInquiry::Answer(const ServerSnapshot& server) {
   json.Key("connections");
   if (has_account) {
     json.BeginArray();
-    for (const Found& found : found_) WriteConnection(found.info, query_, server, json);
+    for (const Found& found : found_)
+      WriteConnection(found.info, found.info.link ? "Leafnode" : "Client", query_, server, json);
     json.EndArray();
   } else {
     json.Null();

@@ -124,4 +124,8 @@ class ConnzInquiry final : public Inquiry {
   LinkInterest link_interest_;
 };
 
+/// For /gatewayz, in the form of a row of /connz.
+void WriteGatewayConnection(const ConnectionInfo& info, const ServerSnapshot& server,
+                            json::Writer& json);
+
 }  // namespace martlet::monitor

@@ -27,6 +27,8 @@ std::string SecondText(int64_t unix_ns) { return base::GoTime(unix_ns - unix_ns 
 
 std::string WhoIs(const SlowReader& reader) {
   if (reader.is_route) return "The route to " + reader.name + " (" + reader.address + ")";
+  if (reader.is_gateway)
+    return "The gateway to " + GoQuote(reader.name) + " (" + reader.address + ")";
   if (reader.is_link) {
     return "The link to " + GoQuote(reader.name) + " (" + reader.address + ", account " +
            std::string(reader.account) + ")";
@@ -43,10 +45,11 @@ std::string WhoIs(const SlowReader& reader) {
 metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
   const bool is_open = reader.closed_ns == 0;
   const std::string behind = BytesText(reader.backlog_bytes) + " behind";
-  metrics::Diagnosis out = {.kind = reader.is_route  ? "slow_route"
-                                    : !is_open       ? "slow_consumer_closed"
-                                    : reader.is_link ? "slow_link"
-                                                     : "slow_consumer",
+  metrics::Diagnosis out = {.kind = reader.is_route     ? "slow_route"
+                                    : !is_open          ? "slow_consumer_closed"
+                                    : reader.is_gateway ? "slow_gateway"
+                                    : reader.is_link    ? "slow_link"
+                                                        : "slow_consumer",
                             .severity = is_open ? Severity::kWarning : Severity::kInfo,
                             .text = WhoIs(reader)};
   out.text += is_open ? " is " + behind
@@ -56,7 +59,7 @@ metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
   out.text += ". The backlog began at " + SecondText(reader.since_ns) + ", " +
               UptimeText((is_open ? now_ns : reader.closed_ns) - reader.since_ns) +
               (is_open ? " ago. " : " before that. ");
-  const bool is_server = reader.is_route || reader.is_link;
+  const bool is_server = reader.is_route || reader.is_link || reader.is_gateway;
   const std::string is = is_open ? " is" : " was";
   switch (reader.cause) {
     case SlowReader::Cause::kReader:
@@ -128,7 +131,7 @@ void DiagnoseReaders(const Summary& summary, int64_t now_ns, Diagnoses& out) {
   uint64_t listed = 0;
   uint64_t listed_links = 0;
   for (const SlowReader& reader : summary.slow) {
-    listed += !reader.is_route && !reader.is_link;
+    listed += !reader.is_route && !reader.is_link && !reader.is_gateway;
     listed_links += reader.is_link;
     out.push_back(DiagnoseReader(reader, now_ns));
   }

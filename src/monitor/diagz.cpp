@@ -6,6 +6,7 @@
 
 #include "base/net_address.h"
 #include "monitor/diagnoses.h"
+#include "monitor/gateway_health.h"
 #include "monitor/pages.h"
 #include "monitor/remotes.h"
 
@@ -109,6 +110,8 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   }
   DiagnoseServer(server, diagnoses);
   DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
+  const std::vector<ClusterLinks> clusters = ByCluster(summary.gateways, server);
+  DiagnoseGateways(clusters, server, diagnoses);
   DiagnoseRemotes(remotes, diagnoses);
   DiagnoseReaders(summary, server.now_ns, diagnoses);
 
@@ -117,11 +120,12 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   BeginAnswer(server, json);
   json.Member("server_name", server.info.server_name);
   json.Member("software", software);
-  if (server.cluster) json.Member("cluster", server.cluster->name);
+  if (server.cluster || server.gateway) json.Member("cluster", server.cluster_name());
   WriteDiagnoses("diagnoses", diagnoses, json);
   json.Member("can_stop", stop_reasons.empty());
   WriteDiagnoses("stop_reasons", stop_reasons, json);
   WritePeerList(peers, json);
+  WriteClusterList(clusters, server, json);
   json.Member("leafnodes", server.totals.leaves);
   WriteLinkList(summary, remotes, json);
   if (server.cluster) json.OptionalMember("jetstream_server", server.cluster->streams_elsewhere);

@@ -14,18 +14,6 @@ void BeginAnswer(const ServerSnapshot& server, json::Writer& json) {
   json.Member("now", base::GoTime(server.now_ns));
 }
 
-http::Response Gatewayz(const ServerSnapshot& server) {
-  std::string body;
-  json::Writer json(body, server.layout());
-  BeginAnswer(server, json);
-  for (const std::string_view name : {"outbound_gateways", "inbound_gateways"}) {
-    json.Key(name);
-    json.Json("{}");
-  }
-  json.EndObject();
-  return http::JsonResponse(std::move(body));
-}
-
 http::Response Profilez(const ServerSnapshot& server) {
   std::string body;
   json::Writer json(body, server.layout());

@@ -14,7 +14,6 @@ Asked Refuse(const BadQuery& bad, std::string_view path) {
 Asked AskRoot(Query& /*query*/) { return {RootQuery(), "/"}; }
 
 Asked AskVarz(Query& /*query*/) { return {PlainQuery{&Varz}, "/varz"}; }
-Asked AskGatewayz(Query& /*query*/) { return {PlainQuery{&Gatewayz}, "/gatewayz"}; }
 Asked AskIpqueuesz(Query& /*query*/) { return {PlainQuery{&Ipqueuesz}, "/ipqueuesz"}; }
 Asked AskProfilez(Query& /*query*/) { return {PlainQuery{&Profilez}, {}}; }
 Asked AskIdz(Query& /*query*/) { return {IdzQuery(), {}}; }
@@ -40,6 +39,12 @@ Asked AskLeafz(Query& query) {
                      std::string(query.Text({"acc", "account"}))};
   if (!query.error().empty()) return {http::TextResponse(400, query.error()), "/leafz"};
   return {std::move(read), "/leafz"};
+}
+
+Asked AskGatewayz(Query& query) {
+  GatewayzQuery read = ReadGatewayz(query);
+  if (!query.error().empty()) return {http::TextResponse(400, query.error()), "/gatewayz"};
+  return {std::move(read), "/gatewayz"};
 }
 
 Asked AskConnz(Query& query) {
@@ -140,13 +145,13 @@ constexpr Endpoint kEndpoints[] = {
     {"/subsz", "Subscriptions", "SUBSZ", &AskSubsz, "SUBSZ", &SubszOf},
     {"/subscriptionsz", "", "", &AskSubsz},
     {"/routez", "Routes", "ROUTEZ", &AskRoutez},
+    {"/gatewayz", "Gateways", "GATEWAYZ", &AskGatewayz},
     {"/leafz", "Leaf Nodes", "LEAFZ", &AskLeafz, "LEAFZ", &LeafzOf},
     {"/accountz", "Accounts", "ACCOUNTZ", &AskAccountz, "INFO", &InfoOf},
     {"/accstatz", "Account Stats", "", &AskAccstatz, "STATZ", &StatzOf},
     {"/jsz", "JetStream", "JSZ", &AskJsz, "JSZ", &JszOf},
     {"/raftz", "Raft Groups", "RAFTZ", &AskRaftz},
     {"/healthz", "Health Probe", "HEALTHZ", &AskHealthz},
-    {"/gatewayz", "", "GATEWAYZ", &AskGatewayz},
     {"/ipqueuesz", "", "IPQUEUESZ", &AskIpqueuesz},
     {"/stacksz", "", "", &AskGoRuntime},
     {"/debug/vars", "", "EXPVARZ", &AskGoRuntime},

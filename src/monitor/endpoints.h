@@ -14,6 +14,7 @@
 #include "monitor/connz.h"
 #include "monitor/console.h"
 #include "monitor/diagz.h"
+#include "monitor/gatewayz.h"
 #include "monitor/jsz.h"
 #include "monitor/leafz.h"
 #include "monitor/pages.h"
@@ -39,7 +40,7 @@ using Wish =
     std::variant<http::Response, RootQuery, PlainQuery, RoutezQuery, HealthzQuery, ConnzQuery,
                  SubszQuery, AccountzQuery, AccstatzQuery, JszQuery, RaftzQuery, IdzQuery,
                  StatszQuery, ReloadCommand, ClientCommand, MetricsQuery, DiagzQuery, ConsoleQuery,
-                 ConnsQuery, SubscriberQuery, LeafzQuery>;
+                 ConnsQuery, SubscriberQuery, LeafzQuery, GatewayzQuery>;
 
 struct Asked {
   Wish wish;

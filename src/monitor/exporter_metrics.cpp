@@ -1,9 +1,11 @@
 // The names of prometheus-nats-exporter, as it has them with -use_internal_server_name.
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <string>
 
 #include "json/reader.h"
+#include "monitor/gatewayz.h"
 #include "monitor/pages.h"
 #include "monitor/server_metrics.h"
 
@@ -20,9 +22,12 @@ void WriteVarzFields(std::string_view object, const std::string& prefix, const L
   // Our own, the operator's words, and what the exporter skips.
   constexpr std::string_view kSkipped[] = {"martlet", "tuning", "dropped_frames", "metadata",
                                            "cluster_port"};
+  constexpr std::string_view kSkippedOfGateway[] = {"port", "auth_timeout", "tls_timeout",
+                                                    "connect_retries"};
   (void)json::ReadObject(object, [&](std::string_view field, const json::Value& value) {
     if (std::ranges::count(kSkipped, field) > 0) return;
     if (prefix.ends_with("_cluster") && field.ends_with("_timeout")) return;
+    if (prefix.ends_with("_gateway") && std::ranges::count(kSkippedOfGateway, field) > 0) return;
     if (field.starts_with('/')) field.remove_prefix(1);
     const std::string name = field.empty() ? prefix : prefix + "_" + std::string(field);
     const metrics::Metric metric = {name, "That field of /varz."};
@@ -64,10 +69,10 @@ void WriteAccstatz(const MetricsInput& in, const Labels& server, metrics::Exposi
   for (size_t i = 0; i < labels.size(); ++i)
     out.Sample(labels[i], in.summary.Of(accounts[i]->first).total_connections());
   write_sum({"gnatsd_accstatz_subscriptions", "Their subscriptions."}, &AccountSum::subscriptions);
-  write_total({"gnatsd_accstatz_received_messages", "Messages from its clients, routes and links."},
+  write_total({"gnatsd_accstatz_received_messages", "Messages from its clients and from servers."},
               &AccountTotals::in_msgs);
   write_total({"gnatsd_accstatz_received_bytes", "Their bytes."}, &AccountTotals::in_bytes);
-  write_total({"gnatsd_accstatz_sent_messages", "Messages to its clients, routes and links."},
+  write_total({"gnatsd_accstatz_sent_messages", "Messages to its clients and to servers."},
               &AccountTotals::out_msgs);
   write_total({"gnatsd_accstatz_sent_bytes", "Their bytes."}, &AccountTotals::out_bytes);
   write_total({"gnatsd_accstatz_slow_consumers", "Its clients that were closed as slow."},
@@ -109,6 +114,45 @@ void WriteSubszSums(const MetricsInput& in, const Labels& server, metrics::Expos
              server);
 }
 
+void WriteGatewaySeries(const MetricsInput& in, bool is_outbound, const Labels& server,
+                        metrics::Exposition& out) {
+  constexpr size_t kLinksMax = 1000;
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  constexpr std::string_view kNames[] = {"configured",
+                                         "conn_start_time_seconds",
+                                         "conn_last_activity_seconds",
+                                         "conn_uptime_seconds",
+                                         "conn_idle_seconds",
+                                         "conn_rtt",
+                                         "conn_pending_bytes",
+                                         "conn_in_msgs",
+                                         "conn_out_msgs",
+                                         "conn_in_bytes",
+                                         "conn_out_bytes",
+                                         "conn_subscriptions"};
+  std::vector<std::pair<Labels, std::array<double, std::size(kNames)>>> rows;
+  for (const GatewayInfo& link : in.summary.gateways) {
+    if (link.is_outbound != is_outbound || rows.size() == kLinksMax) continue;
+    const ConnectionInfo& info = link.connection;
+    const auto number = [](auto value) { return static_cast<double>(value); };
+    const auto seconds = [&](int64_t ns) { return number(std::max<int64_t>(ns, 0) / kSecondNs); };
+    rows.push_back({server.With("gateway_name", in.server.options.gateway.name)
+                        .With("cid", std::to_string(info.cid))
+                        .With("remote_gateway_name", link.cluster),
+                    {number(IsConfigured(link, in.server)), seconds(info.start_ns),
+                     seconds(info.last_activity_ns), seconds(in.server.now_ns - info.start_ns),
+                     seconds(in.server.now_ns - info.last_activity_ns), number(info.rtt_ns) / 1e9,
+                     number(info.pending_bytes), number(info.in_msgs), number(info.out_msgs),
+                     number(info.in_bytes), number(info.out_bytes), number(info.subscriptions)}});
+  }
+  for (size_t i = 0; i < std::size(kNames); ++i) {
+    const std::string name = std::string("gnatsd_gatewayz_") + (is_outbound ? "out" : "in") +
+                             "bound_gateway_" + std::string(kNames[i]);
+    out.Family({name, "That field of /gatewayz."});
+    for (const auto& [labels, values] : rows) out.Sample(labels, values[i]);
+  }
+}
+
 }  // namespace
 
 void WriteExporterMetrics(const MetricsInput& in, metrics::Exposition& out) {
@@ -126,6 +170,9 @@ void WriteExporterMetrics(const MetricsInput& in, metrics::Exposition& out) {
              in.summary.routes.size(), server);
   out.Single({"gnatsd_leafz_conn_nodes_total", "Links to leaf nodes and hubs."},
              snapshot.totals.leaves, server);
+  if (snapshot.gateway) {
+    for (const bool is_outbound : {true, false}) WriteGatewaySeries(in, is_outbound, server, out);
+  }
   WriteConnzSums(in.summary, server, out);
   WriteSubszSums(in, server, out);
   WriteAccstatz(in, server, out);

@@ -17,6 +17,8 @@ monitor_sources = files(
   'empty_pages.cpp',
   'endpoints.cpp',
   'exporter_metrics.cpp',
+  'gateway_health.cpp',
+  'gatewayz.cpp',
   'go_values.cpp',
   'healthz.cpp',
   'jsz.cpp',

@@ -24,8 +24,7 @@ void WriteStaleByKind(const Totals& totals, json::Writer& json);
 /// The trusted proxy of a connection, if `key` is not empty.
 void WriteProxy(std::string_view key, json::Writer& json);
 
-// As a nats-server answers that has none of these.
-http::Response Gatewayz(const ServerSnapshot& server);
+/// As a nats-server answers that has none.
 http::Response Ipqueuesz(const ServerSnapshot& server);
 
 inline constexpr std::string_view kNoGoRuntime =

@@ -10,14 +10,6 @@
 namespace martlet::monitor {
 namespace {
 
-std::vector<std::string> HostsOf(const std::vector<std::string>& urls) {
-  std::vector<std::string> hosts;
-  for (const std::string& text : urls) {
-    if (const auto url = base::ParseUrl(text)) hosts.push_back(url->host);
-  }
-  return hosts;
-}
-
 // As Go prints a list of URLs. A user without a password is a token.
 std::string QuotedUrls(const std::vector<std::string>& urls) {
   std::string list;
@@ -48,6 +40,14 @@ std::string_view FixOfRemote(const std::string& error) {
 }
 
 }  // namespace
+
+std::vector<std::string> HostsOf(const std::vector<std::string>& urls) {
+  std::vector<std::string> hosts;
+  for (const std::string& text : urls) {
+    if (const auto url = base::ParseUrl(text)) hosts.push_back(url->host);
+  }
+  return hosts;
+}
 
 void WriteRemoteOptions(const std::vector<LeafRemoteOptions>& remotes, json::Writer& json) {
   if (remotes.empty()) return;

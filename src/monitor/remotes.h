@@ -10,6 +10,8 @@
 
 namespace martlet::monitor {
 
+/// Host and port of each valid one.
+std::vector<std::string> HostsOf(const std::vector<std::string>& urls);
 /// The member `remotes` of /varz, if there are any.
 void WriteRemoteOptions(const std::vector<LeafRemoteOptions>& remotes, json::Writer& json);
 /// Host and port of each URL, with commas between them.

@@ -4,6 +4,7 @@
 
 #include <martlet/version.h>
 
+#include "monitor/gatewayz.h"
 #include "monitor/pages.h"
 
 namespace martlet::monitor {
@@ -29,7 +30,7 @@ void WriteProcess(const ServerSnapshot& server, metrics::Exposition& out) {
              Labels()
                  .With("server_name", server.info.server_name)
                  .With("version", kVersion)
-                 .With("cluster_name", server.cluster ? server.cluster->name : ""));
+                 .With("cluster_name", server.cluster_name()));
   out.Single({"martlet_healthy", "1 if /healthz answers 200."}, IsHealthy(server));
   out.Single({"process_start_time_seconds", "When the server was started, since 1970."},
              UnixSeconds(server.start_ns));
@@ -58,7 +59,7 @@ void WriteAccounts(const MetricsInput& in, metrics::Exposition& out) {
       out.Sample(Labels().With("account", one->first), one->second.*value);
   };
   write({"martlet_account_received_messages_total",
-         "Messages from the clients, routes and links of an account."},
+         "Messages from the clients, routes, gateways and links of an account."},
         &AccountTotals::in_msgs);
   write({"martlet_account_sent_messages_total", "Messages to them."}, &AccountTotals::out_msgs);
   out.Family({"martlet_account_connections", "Clients of an account."});
@@ -93,6 +94,27 @@ void WritePeers(const std::vector<PeerSum>& peers, metrics::Exposition& out) {
         });
   write({"martlet_route_queue_bytes", "Output that waits for a server."},
         [](const PeerSum& one) { return std::optional(static_cast<double>(one.pending_bytes)); });
+}
+
+void WriteOtherClusters(const std::vector<ClusterLinks>& clusters, metrics::Exposition& out) {
+  using Value = std::optional<double>;
+  const auto write = [&](const metrics::Metric& metric, Value (*value)(const ClusterLinks&)) {
+    out.Family(metric);
+    for (const ClusterLinks& one : clusters) {
+      if (const Value known = value(one))
+        out.Sample(Labels().With("gateway", one.state.name), *known);
+    }
+  };
+  write({"martlet_gateway_up", "1 if this server has its link to another cluster, else 0."},
+        [](const ClusterLinks& one) -> Value { return one.outbound != nullptr; });
+  write({"martlet_gateway_inbound_connections", "Links from that cluster to this server."},
+        [](const ClusterLinks& one) { return Value(static_cast<double>(one.inbound.size())); });
+  write({"martlet_gateway_round_trip_seconds", "Of the last PING to that cluster."},
+        [](const ClusterLinks& one) {
+          return one.rtt_ns() == 0 ? Value() : static_cast<double>(one.rtt_ns()) / 1e9;
+        });
+  write({"martlet_gateway_queue_bytes", "Output that waits for that cluster."},
+        [](const ClusterLinks& one) { return Value(static_cast<double>(one.pending_bytes())); });
 }
 
 // Sums only: a hub may have ten thousand links, and their peers choose the names.
@@ -152,6 +174,7 @@ void AccountTraffic::Update(const ByName& closed, const Summary& summary) {
     const AccountSum sum = summary.Of(name);
     totals.Add(sum.clients);
     totals.Add(sum.routes);
+    totals.Add(sum.gateways);
     const auto known = before.find(name);
     if (known == before.end()) continue;
     for (const auto member :
@@ -182,6 +205,7 @@ void WriteServerMetrics(const MetricsInput& in, metrics::Exposition& out) {
   WriteProcess(in.server, out);
   WriteAccounts(in, out);
   WritePeers(in.peers, out);
+  WriteOtherClusters(ByCluster(in.summary.gateways, in.server), out);
   WriteLinks(in, out);
   WriteStore(in.server, out);
 }

@@ -60,7 +60,14 @@ struct Totals {
   uint64_t stale_leaves = 0;
   uint64_t leaf_subscriptions = 0;
   uint64_t leaf_subscriptions_made = 0;
-  uint64_t linked_servers = 0;  // that share the system account
+  uint64_t linked_servers = 0;  // that share the system account, also through gateways
+  // For gateways.
+  uint64_t gateway_in_msgs = 0;
+  uint64_t gateway_in_bytes = 0;
+  uint64_t gateway_out_msgs = 0;
+  uint64_t gateway_out_bytes = 0;
+  uint64_t slow_gateways = 0;
+  uint64_t stale_gateways = 0;
   // Messages that arrived too late.
   uint64_t lost_interest = 0;
   uint64_t lost_routes = 0;
@@ -69,12 +76,21 @@ struct Totals {
   uint64_t longest_turn_ns = 0;
 
   // For connections of all kinds.
-  uint64_t all_in_msgs() const { return in_msgs + route_in_msgs + leaf_in_msgs; }
-  uint64_t all_in_bytes() const { return in_bytes + route_in_bytes + leaf_in_bytes; }
-  uint64_t all_out_msgs() const { return out_msgs + route_out_msgs + leaf_out_msgs; }
-  uint64_t all_out_bytes() const { return out_bytes + route_out_bytes + leaf_out_bytes; }
-  uint64_t all_slow() const { return slow_consumers + slow_routes + slow_leaves; }
-  uint64_t all_stale() const { return stale_connections + stale_routes + stale_leaves; }
+  uint64_t all_in_msgs() const { return in_msgs + route_in_msgs + leaf_in_msgs + gateway_in_msgs; }
+  uint64_t all_in_bytes() const {
+    return in_bytes + route_in_bytes + leaf_in_bytes + gateway_in_bytes;
+  }
+  uint64_t all_out_msgs() const {
+    return out_msgs + route_out_msgs + leaf_out_msgs + gateway_out_msgs;
+  }
+  uint64_t all_out_bytes() const {
+    return out_bytes + route_out_bytes + leaf_out_bytes + gateway_out_bytes;
+  }
+  uint64_t all_slow() const { return slow_consumers + slow_routes + slow_leaves + slow_gateways; }
+  uint64_t all_stale() const {
+    return stale_connections + stale_routes + stale_leaves + stale_gateways;
+  }
+  // As in the reference, without what other clusters want.
   uint64_t all_subscriptions() const {
     return subscriptions + remote_subscriptions + leaf_subscriptions;
   }
@@ -127,6 +143,7 @@ struct AccountSum {
   uint64_t pending_bytes = 0;  // for its clients and links
   uint64_t links = 0;
   AccountTotals of_links = {};  // their share of all its traffic, closed ones included
+  AccountTotals gateways = {};
 
   uint64_t total_connections() const { return connections + links; }
   void Add(const AccountSum& more) {
@@ -137,6 +154,7 @@ struct AccountSum {
     pending_bytes += more.pending_bytes;
     links += more.links;
     of_links.Add(more.of_links);
+    gateways.Add(more.gateways);
   }
 };
 
@@ -164,6 +182,25 @@ struct RemoteState {
   bool is_connected = false;
   uint64_t down_ms = 0;    // since its link was lost, or its first attempt began
   std::string error = {};  // of the last attempt; empty: unknown
+};
+
+/// Another cluster that this server knows, from its configuration or from others.
+struct OtherCluster {
+  std::string name;
+  bool is_configured = false;
+  std::vector<std::string> addresses = {};  // host:port
+  uint64_t down_ms = 0;                     // without an outbound link
+  std::string error = {};                   // the last one meanwhile; empty: none
+};
+
+/// The control shard's data about gateways.
+struct GatewaySnapshot {
+  uint16_t port = 0;  // bound
+  std::string advertised_host;
+  uint16_t advertised_port = 0;
+  std::vector<OtherCluster> clusters = {};  // by name
+
+  const OtherCluster* Find(std::string_view name) const;
 };
 
 /// Recent totals of JetStream.
@@ -283,11 +320,19 @@ struct ServerSnapshot {
   const UnresolvedNames* unresolved_accounts = nullptr;  // their streams are stored but not served
   TuningSnapshot tuning;
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
+  std::optional<GatewaySnapshot> gateway = {};  // none: the server has no gateways
+  int64_t gateway_tls_not_after_ns = 0;
+  /// For the event STATSZ, by which nats-servers in other clusters find the members of their meta
+  /// group. They would wait for this server, and also if they took it for one of another domain.
+  bool hides_jetstream = false;
 
-  std::array<std::pair<std::string_view, int64_t>, 5> certificates() const {
+  /// Empty: it has neither routes nor gateways.
+  std::string_view cluster_name() const { return cluster ? cluster->name : options.gateway.name; }
+  std::array<std::pair<std::string_view, int64_t>, 6> certificates() const {
     return {{{"client", tls_not_after_ns},
              {"websocket", websocket_tls_not_after_ns},
              {"cluster", route_tls_not_after_ns},
+             {"gateway", gateway_tls_not_after_ns},
              {"leafnodes", leaf_tls_not_after_ns},
              {"mqtt", mqtt_tls_not_after_ns}}};
   }
@@ -383,7 +428,16 @@ struct RouteInfo {
   int64_t silent_ns = 0;  // how long a PING has been waiting for its PONG
 };
 
-/// One subscription interest of the server behind a route or a link.
+/// A registered link to or from another cluster.
+struct GatewayInfo {
+  std::string cluster;
+  bool is_outbound = false;
+  uint32_t key = 0;  // identifies the interest received through an outbound one
+  std::string peer_name = {};
+  ConnectionInfo connection = {};  // its `name` is the id of the peer
+};
+
+/// One subscription interest of the server behind a route, a link or a gateway.
 struct InterestInfo {
   uint32_t key = 0;          // of the route or link
   std::string_view account;  // lives as long as the server
@@ -397,6 +451,7 @@ struct SlowReader {
 
   bool is_route = false;
   bool is_link = false;
+  bool is_gateway = false;  // then `name` is that of the cluster
   uint64_t id = 0;
   std::string name;
   std::string address;
@@ -422,15 +477,18 @@ struct Piece {
     kClosed,         // the most recently closed ones
     kSubscriptions,  // of open connections: of all, or of `cids`, one after the other
     kCache,
-    kSummary,  // `accounts`, `slow`, and the first links in `connections`; the last piece also has
-               // the cache and the routes
+    kSummary,  // `accounts`, `slow`, `gateways`, and the first links in `connections`; the last
+               // piece also has the cache and the routes
     kLinks,    // in `connections`: those of `account` that are up
-    kLinkInterest,  // of their peers, by `account` and `test`; any shard knows it
-    kRoutes,        // registered ones
-    kInterest,      // of other servers; any shard knows it
-    kStreams,       // of the stream shards
-    kKick,          // closes the client `cid`
-    kLameDuck,      // asks it to move to another server
+    kLinkInterest,     // of their peers, by `account` and `test`; any shard knows it
+    kRoutes,           // registered ones
+    kInterest,         // of other servers; any shard knows it
+    kGateways,         // registered ones
+    kGatewayAccounts,  // in `announced`, by `account`, for the inbound gateways in `cids`
+    kGatewayInterest,  // of other clusters, by `account`; any shard knows it
+    kStreams,          // of the stream shards
+    kKick,             // closes the client `cid`
+    kLameDuck,         // asks it to move to another server
   };
 
   // The request.
@@ -452,6 +510,8 @@ struct Piece {
   std::vector<ConnectionInfo> connections;
   std::vector<SubscriptionInfo> subscriptions;
   std::vector<RouteInfo> routes;
+  std::vector<GatewayInfo> gateways;
+  std::vector<std::pair<uint64_t, std::string_view>> announced;  // a gateway, and an account
   std::vector<InterestInfo> interest;
   std::vector<std::pair<std::string_view, AccountSum>> accounts;
   std::vector<SlowReader> slow;  // the furthest behind
@@ -474,6 +534,10 @@ struct Piece {
       reader.since_ns += by_ns;
       if (reader.closed_ns != 0) reader.closed_ns += by_ns;
     }
+    for (GatewayInfo& info : gateways) {
+      info.connection.start_ns += by_ns;
+      info.connection.last_activity_ns += by_ns;
+    }
     for (RouteInfo& info : routes) {
       info.start_ns += by_ns;
       info.last_activity_ns += by_ns;
@@ -488,6 +552,8 @@ struct Piece {
     connections.clear();
     subscriptions.clear();
     routes.clear();
+    gateways.clear();
+    announced.clear();
     interest.clear();
     accounts.clear();
     slow.clear();

@@ -1,5 +1,6 @@
 #include "monitor/statsz.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/go_text.h"
@@ -27,9 +28,31 @@ void WriteRoutes(const std::vector<RouteLoad>& routes, json::Writer& json) {
   json.EndArray();
 }
 
+void WriteGatewayLoads(const std::vector<ClusterLinks>& clusters, json::Writer& json) {
+  if (std::ranges::none_of(clusters, &ClusterLinks::outbound)) return;
+  json.Key("gateways");
+  json.BeginArray();
+  for (const ClusterLinks& cluster : clusters) {
+    if (cluster.outbound == nullptr) continue;
+    const ConnectionInfo& out = cluster.outbound->connection;
+    AccountTotals in;
+    for (const GatewayInfo* const link : cluster.inbound)
+      in.Add({link->connection.in_msgs, link->connection.in_bytes});
+    json.BeginObject();
+    json.Member("gwid", out.cid);
+    json.Member("name", cluster.state.name);
+    proto::WriteTraffic("sent", out.out_msgs, out.out_bytes, json);
+    proto::WriteTraffic("received", in.in_msgs, in.in_bytes, json);
+    json.Member("inbound_connections", cluster.inbound.size());
+    json.EndObject();
+  }
+  json.EndArray();
+}
+
 }  // namespace
 
-http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>& routes) {
+http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>& routes,
+                      const std::vector<ClusterLinks>& clusters) {
   const Totals& totals = server.totals;
   std::string body;
   json::Writer json(body, server.layout());
@@ -56,9 +79,10 @@ http::Response Statsz(const ServerSnapshot& server, const std::vector<RouteLoad>
   }
   json.OptionalMember("stalled_clients", totals.stalled_clients);
   WriteRoutes(routes, json);
+  WriteGatewayLoads(clusters, json);
   json.Member("active_servers",
               1 + (server.cluster ? server.cluster->remotes : 0) + totals.linked_servers);
-  if (RunsJetStream(server)) WriteJetStream(server, json);
+  if (RunsJetStream(server) && !server.hides_jetstream) WriteJetStream(server, json);
   json.Member("gomaxprocs", server.shards);
   json.EndObject();
   return http::JsonResponse(std::move(body));

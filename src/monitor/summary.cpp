@@ -37,6 +37,7 @@ void Summary::Take(Piece& piece) {
     if (list.size() > kLinksMax) list.pop_back();
   }
   for (RouteInfo& route : piece.routes) routes.push_back(std::move(route));
+  for (GatewayInfo& link : piece.gateways) gateways.push_back(std::move(link));
   cache_hits += piece.cache_hits;
   cache_misses += piece.cache_misses;
   cache_entries += piece.cache_entries;

@@ -31,6 +31,7 @@ struct Summary {
   std::vector<ConnectionInfo> hubs;    // the oldest links on which this server is the spoke
   std::vector<ConnectionInfo> leaves;  // and of the others
   std::vector<RouteInfo> routes;
+  std::vector<GatewayInfo> gateways;
   uint64_t cache_hits = 0;
   uint64_t cache_misses = 0;
   uint64_t cache_entries = 0;

@@ -14,7 +14,8 @@ namespace {
 // A nats-server counts those that claim JetStream among the members of its own meta group.
 void WriteSource(const ServerSnapshot& server, uint64_t sequence, json::Writer& json) {
   proto::ServerInfo info = server.info;
-  info.jetstream = RunsJetStream(server);
+  info.jetstream = RunsJetStream(server) && !server.hides_jetstream;
+  if (server.hides_jetstream) info.domain.clear();
   proto::WriteEventSource(server.options, info, sequence, server.now_ns, json);
 }
 

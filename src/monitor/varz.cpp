@@ -73,6 +73,45 @@ void WriteCluster(const ServerSnapshot& server, Writer& json) {
   json.EndObject();
 }
 
+// With the addresses that others have told, and without credentials.
+void WriteRemoteGateway(const RemoteGatewayOptions& remote, const GatewaySnapshot& gateway,
+                        Writer& json) {
+  json.BeginObject();
+  json.Member("name", remote.name);
+  if (remote.tls.enabled) json.Member("tls_timeout", Seconds(remote.tls.timeout));
+  const OtherCluster* const known = gateway.Find(remote.name);
+  json.OptionalList("urls", known != nullptr ? known->addresses : HostsOf(remote.urls));
+  json.EndObject();
+}
+
+void WriteGatewayOptions(const ServerSnapshot& server, Writer& json) {
+  if (!server.gateway) return WriteEmptyObject("gateway", json);
+  const GatewayOptions& options = server.options.gateway;
+  json.Key("gateway");
+  json.BeginObject();
+  json.Member("name", options.name);
+  json.Member("host", options.host);
+  json.Member("port", server.gateway->port);
+  json.Member("auth_timeout", Seconds(options.auth_timeout));
+  json.Member("tls_timeout", Seconds(options.tls.timeout));
+  json.OptionalMember("tls_required", options.tls.enabled);
+  json.OptionalMember("tls_verify", options.tls.enabled);
+  json.OptionalMember("advertise", options.advertise);
+  json.OptionalMember("connect_retries", options.connect_retries);
+  if (!options.remotes.empty()) {
+    json.Key("gateways");
+    json.BeginArray();
+    for (const RemoteGatewayOptions& remote : options.remotes)
+      WriteRemoteGateway(remote, *server.gateway, json);
+    json.EndArray();
+  }
+  json.OptionalMember("reject_unknown", options.reject_unknown);
+  json.OptionalMember("write_deadline", options.write_deadline.count());
+  if (options.close_at_write_deadline) json.Member("write_timeout", "close");
+  WriteNotAfter(server.gateway_tls_not_after_ns, json);
+  json.EndObject();
+}
+
 void WriteLeafOptions(const ServerSnapshot& server, Writer& json) {
   const LeafOptions& options = server.options.leafnodes;
   json.Key("leaf");
@@ -180,7 +219,7 @@ void WriteSettings(const ServerSnapshot& server, Writer& json) {
   json.Member("max_payload", options.max_payload_bytes);
   json.Member("max_pending", options.max_pending_bytes);
   WriteCluster(server, json);
-  WriteEmptyObject("gateway", json);
+  WriteGatewayOptions(server, json);
   WriteLeafOptions(server, json);
   WriteMqtt(server, json);
   WriteWebsocket(server, json);
@@ -272,13 +311,13 @@ void WriteTuning(const TuningSnapshot& tuning, Writer& json) {
   json.EndObject();
 }
 
-void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, uint64_t leaves,
-                 Writer& json) {
+void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, uint64_t gateways,
+                 uint64_t leaves, Writer& json) {
   json.Key(name);
   json.BeginObject();
   json.Member("clients", clients);
   json.Member("routes", routes);
-  json.Member("gateways", 0);
+  json.Member("gateways", gateways);
   json.Member("leafs", leaves);
   json.EndObject();
 }
@@ -286,13 +325,13 @@ void WriteByKind(std::string_view name, uint64_t clients, uint64_t routes, uint6
 }  // namespace
 
 void WriteSlowByKind(const Totals& totals, Writer& json) {
-  WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes, totals.slow_leaves,
-              json);
+  WriteByKind("slow_consumer_stats", totals.slow_consumers, totals.slow_routes,
+              totals.slow_gateways, totals.slow_leaves, json);
 }
 
 void WriteStaleByKind(const Totals& totals, Writer& json) {
   WriteByKind("stale_connection_stats", totals.stale_connections, totals.stale_routes,
-              totals.stale_leaves, json);
+              totals.stale_gateways, totals.stale_leaves, json);
 }
 
 http::Response Varz(const ServerSnapshot& server) {

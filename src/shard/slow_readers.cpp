@@ -4,6 +4,7 @@
 
 #include "base/net_address.h"
 #include "io/tcp_progress.h"
+#include "session/gateway/gateway_session.h"
 #include "session/leaf/leaf_link.h"
 
 namespace martlet::shard {
@@ -57,6 +58,11 @@ SlowReader DescribeSlowClient(const session::ClientSession& client) {
   return reader;
 }
 
+bool WasTooSlow(const delivery::Session& closed) {
+  return closed.close_reason() == proto::CloseReason::kSlowConsumerPendingBytes ||
+         closed.close_reason() == proto::CloseReason::kSlowConsumerWriteDeadline;
+}
+
 }  // namespace
 
 void SlowReaders::List(std::vector<const session::ClientSession*> clients,
@@ -78,15 +84,27 @@ SlowReader SlowReaders::Describe(const session::RouteSession& route) {
   return reader;
 }
 
+SlowReader SlowReaders::Describe(const session::GatewaySession& link) {
+  SlowReader reader = DescribeBacklog(link, link.peer());
+  reader.is_gateway = true;
+  reader.id = link.id();
+  reader.name = link.role().cluster;
+  return reader;
+}
+
 void SlowReaders::OnClosed(const session::ClientSession& client) {
-  if (client.close_reason() != proto::CloseReason::kSlowConsumerPendingBytes &&
-      client.close_reason() != proto::CloseReason::kSlowConsumerWriteDeadline) {
-    return;
-  }
+  if (WasTooSlow(client)) Keep(client, DescribeSlowClient(client));
+}
+
+void SlowReaders::OnClosed(const session::GatewaySession& link) {
+  if (WasTooSlow(link)) Keep(link, Describe(link));
+}
+
+void SlowReaders::Keep(const delivery::Session& closed, SlowReader reader) {
   if (closed_.size() == kListedMax) closed_.erase(closed_.begin());
-  SlowReader& reader = closed_.emplace_back(DescribeSlowClient(client));
-  reader.closed_ns = static_cast<int64_t>(client.core().now_ns);
-  reader.reason = proto::Name(client.close_reason());
+  reader.closed_ns = static_cast<int64_t>(closed.core().now_ns);
+  reader.reason = proto::Name(closed.close_reason());
+  closed_.push_back(std::move(reader));
 }
 
 void SlowReaders::ListClosed(uint64_t now_ns, std::vector<SlowReader>& out) {

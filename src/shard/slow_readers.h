@@ -8,6 +8,10 @@
 #include "session/client/client_session.h"
 #include "session/route/route_session.h"
 
+namespace martlet::session {
+class GatewaySession;
+}  // namespace martlet::session
+
 namespace martlet::shard {
 
 /// Thread: its shard's.
@@ -22,12 +26,16 @@ class SlowReaders {
   static void List(std::vector<const session::ClientSession*> clients,
                    std::vector<monitor::SlowReader>& out);
   static monitor::SlowReader Describe(const session::RouteSession& route);
+  static monitor::SlowReader Describe(const session::GatewaySession& link);
 
   /// A client closes, for whichever reason, and is still whole.
   void OnClosed(const session::ClientSession& client);
+  void OnClosed(const session::GatewaySession& link);
   void ListClosed(uint64_t now_ns, std::vector<monitor::SlowReader>& out);
 
  private:
+  void Keep(const delivery::Session& closed, monitor::SlowReader reader);
+
   std::vector<monitor::SlowReader> closed_;  // the oldest first
 };
 

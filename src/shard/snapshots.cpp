@@ -5,6 +5,10 @@
 
 #include "delivery/subscription.h"
 #include "monitor/summary.h"
+#include "session/gateway/gateway_announcer.h"
+#include "session/gateway/gateway_context.h"
+#include "session/gateway/gateway_interest.h"
+#include "session/gateway/gateway_session.h"
 #include "session/interest/leaf_traffic.h"
 #include "session/leaf/leaf_link.h"
 #include "subject/subject.h"
@@ -14,6 +18,7 @@ namespace martlet::shard {
 using delivery::Subscription;
 using monitor::Piece;
 using session::ClientSession;
+using session::GatewaySession;
 
 namespace {
 
@@ -57,6 +62,38 @@ void AddLinkFacts(const session::LeafLink& link, monitor::ConnectionInfo& info) 
   info.link->is_isolated = traffic->role().is_isolated;
 }
 
+monitor::GatewayInfo DescribeGateway(const GatewaySession& link) {
+  const delivery::Traffic& traffic = link.traffic();
+  monitor::GatewayInfo info = {
+      .cluster = link.role().cluster,
+      .is_outbound = link.is_outbound(),
+      .peer_name = link.role().peer_name,
+      .connection = {.cid = link.id(),
+                     .ip = link.peer().ip,
+                     .port = link.peer().port,
+                     .start_ns = static_cast<int64_t>(link.start_ns()),
+                     .last_activity_ns = static_cast<int64_t>(link.last_activity_ns()),
+                     .rtt_ns = static_cast<int64_t>(link.round_trip_ns()),
+                     .pending_bytes = link.outbound().pending_bytes(),
+                     .in_msgs = traffic.in_msgs,
+                     .in_bytes = traffic.in_bytes,
+                     .out_msgs = traffic.out_msgs,
+                     .out_bytes = traffic.out_bytes,
+                     .name = link.role().peer_id}};
+  if (link.tls() != nullptr) info.connection.tls = *link.tls();
+  if (link.interest() == nullptr) return info;
+  info.key = link.interest()->wanted().key();
+  info.connection.subscriptions = static_cast<uint32_t>(link.interest()->wanted().size());
+  return info;
+}
+
+// The server adds filters of its own for gateways: for replies, and for their JetStream.
+bool IsListed(const subject::Filter& filter, bool of_gateways) {
+  if (filter.leaf() == nullptr || delivery::PeerOf(filter).gateway == nullptr) return !of_gateways;
+  const delivery::LeafPeer& peer = delivery::PeerOf(filter);
+  return of_gateways && peer.link_key == 0 && peer.origin_id == 0;
+}
+
 // The sid of an MQTT subscription begins with its options, which end at the first colon.
 std::string_view ShownSid(const Subscription& subscription) {
   const std::string_view sid = subscription.sid();
@@ -81,11 +118,16 @@ void Snapshots::Answer(Piece& piece) {
       return TellSummary(piece);
     case Piece::Kind::kLinks:
       return TellLinks(piece);
-    case Piece::Kind::kLinkInterest:
-      return TellLinkInterest(piece);
     case Piece::Kind::kRoutes:
       return TellRoutes(piece);
+    case Piece::Kind::kGateways:
+      piece.last = TellGateways(piece);
+      return;
+    case Piece::Kind::kGatewayAccounts:
+      return TellGatewayAccounts(piece);
     case Piece::Kind::kInterest:
+    case Piece::Kind::kLinkInterest:
+    case Piece::Kind::kGatewayInterest:
       return TellInterest(piece);
     case Piece::Kind::kStreams:
     case Piece::Kind::kKick:
@@ -151,7 +193,7 @@ void Snapshots::TellSummary(Piece& piece) {
     ++(link == nullptr ? piece.slow_clients : piece.slow_links);
   }
   SlowReaders::List(std::move(slow), piece.slow);
-  piece.last = !marker_.linked();
+  piece.last = TellGateways(piece) && !marker_.linked();
   if (!piece.last) return;
   TellCache(piece);
   slow_.ListClosed(context_.now_ns, piece.slow);
@@ -161,10 +203,15 @@ void Snapshots::TellSummary(Piece& piece) {
     if (SlowReaders::IsSlow(*route))
       piece.slow.push_back(SlowReaders::Describe(session::AsRoute(*route)));
   }
-  for (subject::AccountId account = 0; account < context_.route_traffic.size(); ++account) {
-    const auto& [in_msgs, in_bytes, out_msgs, out_bytes] = context_.route_traffic[account];
-    if (in_msgs + out_msgs > 0) sum_of(account).routes = {in_msgs, in_bytes, out_msgs, out_bytes};
-  }
+  const auto tell_traffic = [&](const auto& traffic,
+                                monitor::AccountTotals monitor::AccountSum::*to) {
+    for (subject::AccountId account = 0; account < traffic.size(); ++account) {
+      const auto& [in_msgs, in_bytes, out_msgs, out_bytes] = traffic[account];
+      if (in_msgs + out_msgs > 0) sum_of(account).*to = {in_msgs, in_bytes, out_msgs, out_bytes};
+    }
+  };
+  tell_traffic(context_.route_traffic, &monitor::AccountSum::routes);
+  tell_traffic(context_.gateway_traffic, &monitor::AccountSum::gateways);
   for (const auto& [account, totals] : closed_link_traffic_) sum_of(account).of_links.Add(totals);
 }
 
@@ -387,24 +434,58 @@ monitor::RouteInfo Snapshots::Describe(const session::RouteSession& route) {
   };
 }
 
-void Snapshots::TellInterest(Piece& piece) {
-  const uint32_t from = piece.first ? 0 : interest_from_;
-  interest_from_ = context_.index.Walk(from, kSubscriptionsMax, [&](const subject::Filter& filter) {
-    if (!filter.remote()) return;
-    piece.interest.push_back({.key = filter.route(),
-                              .account = context_.accounts[filter.account()].name,
-                              .subject = std::string(filter.text()),
-                              .queue = std::string(filter.queue())});
-  });
-  piece.last = interest_from_ == 0;
+// Returns whether all have been told.
+bool Snapshots::TellGateways(Piece& piece) {
+  if (context_.gateway == nullptr) return true;
+  if (piece.first) gateway_told_ = 0;
+  std::map<uint64_t, const GatewaySession*> next;
+  for (const GatewaySession* const link : context_.gateway->links) {
+    if (link->id() > gateway_told_) next.emplace(link->id(), link);
+    if (next.size() > kConnectionsMax) next.erase(std::prev(next.end()));
+  }
+  for (const auto& [id, link] : next) {
+    gateway_told_ = id;
+    piece.gateways.push_back(DescribeGateway(*link));
+    if (piece.kind == Piece::Kind::kSummary && SlowReaders::IsSlow(*link))
+      piece.slow.push_back(SlowReaders::Describe(*link));
+  }
+  return next.size() < kConnectionsMax;
 }
 
-void Snapshots::TellLinkInterest(Piece& piece) {
+void Snapshots::TellGatewayAccounts(Piece& piece) {
+  if (piece.first) {
+    next_cid_ = 0;
+    announced_.clear();
+  }
+  for (size_t steps = 0; steps < kSubscriptionsMax; ++steps) {
+    if (!announced_.empty()) {
+      piece.announced.emplace_back(cid_, context_.accounts[announced_.back()].name);
+      announced_.pop_back();
+      continue;
+    }
+    if (next_cid_ == piece.cids.size()) return;
+    cid_ = piece.cids[next_cid_++];
+    const auto found = context_.inbound_gateways.find(cid_);
+    if (found == context_.inbound_gateways.end()) continue;
+    const auto& all = session::AsGateway(*found->second).announcer()->accounts();
+    if (piece.account.empty()) {
+      announced_.assign(all.begin(), all.end());
+    } else if (const auto one = context_.accounts.Find(piece.account); one && all.contains(*one)) {
+      announced_.push_back(*one);
+    }
+  }
+  piece.last = false;
+}
+
+void Snapshots::TellInterest(Piece& piece) {
+  const bool selects = piece.kind != Piece::Kind::kInterest;
+  const bool of_gateways = piece.kind == Piece::Kind::kGatewayInterest;
   const uint32_t from = piece.first ? 0 : interest_from_;
   interest_from_ = context_.index.Walk(from, kSubscriptionsMax, [&](const subject::Filter& filter) {
+    if (!filter.remote() || !IsListed(filter, of_gateways)) return;
     const std::string& account = context_.accounts[filter.account()].name;
-    if (!filter.remote() || (!piece.account.empty() && piece.account != account) ||
-        (!piece.test.empty() && !subject::Overlap(filter.text(), piece.test))) {
+    if (selects && ((!piece.account.empty() && piece.account != account) ||
+                    (!piece.test.empty() && !subject::Overlap(filter.text(), piece.test)))) {
       return;
     }
     piece.interest.push_back({.key = filter.route(),

@@ -42,6 +42,7 @@ class Snapshots {
 
   /// A client closes, and is still whole.
   void Remember(const session::ClientSession& client);
+  void Remember(const session::GatewaySession& link) { slow_.OnClosed(link); }
 
  private:
   using SubscriptionPlace = session::ClientSubscriptions::Set::Iterator;
@@ -52,8 +53,9 @@ class Snapshots {
   void BeginWalk();
   void TellSummary(monitor::Piece& piece);
   void TellLinks(monitor::Piece& piece);
-  void TellLinkInterest(monitor::Piece& piece);
   void TellRoutes(monitor::Piece& piece);
+  bool TellGateways(monitor::Piece& piece);
+  void TellGatewayAccounts(monitor::Piece& piece);
   void TellInterest(monitor::Piece& piece);
   static monitor::RouteInfo Describe(const session::RouteSession& route);
   void TellSubscriptions(monitor::Piece& piece);
@@ -82,7 +84,9 @@ class Snapshots {
 
   std::vector<subject::RouteKey> route_keys_;  // of those there were when a walk began
   size_t next_route_ = 0;
-  uint32_t interest_from_ = 0;  // a place in the index
+  uint64_t gateway_told_ = 0;                  // the highest id so far
+  std::vector<subject::AccountId> announced_;  // on the gateway `cid_`, and yet to be told
+  uint32_t interest_from_ = 0;                 // a place in the index
 
   std::deque<monitor::ConnectionInfo> closed_;  // a ring once it is full
   std::map<subject::AccountId, monitor::AccountTotals> closed_link_traffic_;

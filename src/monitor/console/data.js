@@ -6,14 +6,16 @@
  *   pending_bytes: number}} Peer
  * @typedef {{name?: string, role: string, account: string, address: string, state: string, rtt?: number,
  *   pending_bytes: number}} Link
+ * @typedef {{name: string, state: string, configured: boolean, address: string, server?: string, inbound: number,
+ *   rtt?: number, pending_bytes: number}} Gateway
  * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,
  *   num_waiting: number}} Consumer
  * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
  *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
  *   consumers: Consumer[]}} Stream
  * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
- *   stop_reasons: Diagnosis[], peers: Peer[], leafnodes: number, links: Link[], jetstream_server?: string,
- *   streams?: Stream[]}} Diagz
+ *   stop_reasons: Diagnosis[], peers: Peer[], gateways: Gateway[], leafnodes: number, links: Link[],
+ *   jetstream_server?: string, streams?: Stream[]}} Diagz
  * @typedef {{cid: number, kind: string, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
  *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
  *   out_msgs: number, subscriptions: number, type?: string, mqtt_client?: string, mqtt_version?: string}} Connection

@@ -25,6 +25,23 @@ const stopVerdict = (diagz) => [
 const isAlone = (diagz) => diagz.cluster === undefined && diagz.links.length === 0;
 
 /** @type {(diagz: Diagz) => Element[]} */
+function gateways(diagz) {
+  if (diagz.gateways.length === 0) return [];
+  return [
+    wideCard("Other clusters", table(diagz.gateways, [
+      { title: "Name", cell: (one) => one.name },
+      { title: "State", cell: (one) => state(severityOf(one), one.state) },
+      { title: "Known from", cell: (one) => (one.configured ? "configuration" : "gossip") },
+      { title: "Server", cell: (one) => one.server ?? "" },
+      { title: "Address", cell: (one) => one.address },
+      { title: "Inbound links", cell: (one) => format.exact(one.inbound), number: true },
+      { title: "Round trip", cell: (one) => format.duration((one.rtt ?? NaN) / 1e9), number: true },
+      { title: "Backlog", cell: (one) => format.bytes(one.pending_bytes), number: true },
+    ])),
+  ];
+}
+
+/** @type {(diagz: Diagz) => Element[]} */
 function links(diagz) {
   if (diagz.links.length === 0) return [];
   const listed = diagz.links.filter((link) => link.state === "connected").length;
@@ -95,6 +112,7 @@ function cluster({ diagz }) {
       { title: "Round trip", cell: (peer) => format.duration((peer.rtt ?? NaN) / 1e9), number: true },
       { title: "Backlog", cell: (peer) => format.bytes(peer.pending_bytes), number: true },
     ])),
+    ...gateways(diagz),
     ...links(diagz),
   ];
 }

@@ -130,13 +130,30 @@ function linked(links, unlisted) {
 }
 
 /**
- * This server, with its hubs above it, and its routes and leaf nodes below. It cannot see what connects the others.
+ * One box for each cluster, those in trouble first. The last one stands for those that do not fit.
+ * @type {(gateways: import("./data.js").Gateway[]) => Neighbour[]}
+ */
+function clusters(gateways) {
+  const boxes = gateways
+    .map((one) => ({ name: one.name, detail: "cluster", kind: "cluster", ...edge(one, one.state) }))
+    .sort((a, b) => Number(a.severity === "ok") - Number(b.severity === "ok"));
+  if (boxes.length <= DRAWN_LINKS) return boxes;
+  const more = format.exact(boxes.length - DRAWN_LINKS + 1);
+  return [...boxes.slice(0, DRAWN_LINKS - 1), { name: `${more} more`, detail: "clusters", kind: "cluster", severity: "info", label: "" }];
+}
+
+/**
+ * This server, with other clusters and its hubs above it, and its routes and leaf nodes below.
+ * It cannot see what connects the others.
  * @type {(diagz: import("./data.js").Diagz) => Element}
  */
 export function topology(diagz) {
   const unlisted = Math.max(0, diagz.leafnodes - diagz.links.filter((link) => link.state === "connected").length);
   const leaves = diagz.links.filter(({ role }) => role === "leaf");
-  const above = linked(diagz.links.filter(({ role }) => role !== "leaf"), leaves.length === 0 ? unlisted : 0);
+  const above = [
+    ...clusters(diagz.gateways),
+    ...linked(diagz.links.filter(({ role }) => role !== "leaf"), leaves.length === 0 ? unlisted : 0),
+  ];
   const below = [
     ...diagz.peers.map((peer) => ({ name: peer.name ?? peer.address, detail: peer.software ?? peer.state, kind: "", ...edge(peer, "no route") })),
     ...linked(leaves, leaves.length === 0 ? 0 : unlisted),

@@ -2,6 +2,7 @@
 test('monitor', executable('monitor_test',
   ['connz_test.cpp',
    'endpoints_test.cpp',
+   'gatewayz_test.cpp',
    'leafz_test.cpp',
    'metrics_test.cpp',
    'pages_test.cpp',

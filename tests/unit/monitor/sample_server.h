@@ -49,15 +49,18 @@ struct SampleServer {
             .accepts = accepts,
             .config_loaded_ns = kStart,
             .config_digest = "",
-            .accounts = {catalog, [this](subject::AccountId id) {
+            .accounts = {catalog,
+                         [this](subject::AccountId id) {
                            return AccountView::Use{.closed = closed.at(id)};
-                         }}};
+                         }},
+            .gateway = gateway};
   }
 
   Options options;
   proto::ServerInfo info;
   RequestCounts requests;
   std::optional<ClusterSnapshot> cluster;
+  std::optional<GatewaySnapshot> gateway;
   Totals totals;
   bool accepts = true;
   std::vector<AccountTotals> closed;  // by the number of the account
@@ -73,6 +76,7 @@ struct SampleShard {
   std::vector<ConnectionInfo> closed;
   std::vector<SubscriptionInfo> subscriptions;
   std::vector<RouteInfo> routes;
+  std::vector<GatewayInfo> gateways;
   std::vector<InterestInfo> interest;
   StreamAnswer streams;
   uint64_t cache_hits = 0;
@@ -105,6 +109,15 @@ struct SampleShard {
         return;
       case Piece::Kind::kRoutes:
         return TellRoutes(piece, piece_size);
+      case Piece::Kind::kGateways:
+        for (; next < gateways.size() && piece.gateways.size() < piece_size; ++next)
+          piece.gateways.push_back(gateways[next]);
+        piece.last = next == gateways.size();
+        return;
+      case Piece::Kind::kGatewayAccounts:
+        for (const uint64_t cid : piece.cids) piece.announced.emplace_back(cid, "A");
+        return;
+      case Piece::Kind::kGatewayInterest:
       case Piece::Kind::kInterest:
       case Piece::Kind::kLinkInterest:
         return TellInterest(piece, piece_size);
