@@ -37,9 +37,9 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
     url_jobs_ = std::make_unique<JobThreads>(loop, "resolver", kUrlThreads, OpenWork::kAbandon);
   }
   if (sources.store != nullptr) {
-    store_ =
-        std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_, timers,
-                                        log_, shared.settings, outbox.interconnect().accounts());
+    store_ = std::make_unique<StoreRequests>(loop, std::move(sources.store), accounts_, sender_,
+                                             timers, log_, shared.settings,
+                                             outbox.interconnect().accounts(), shared.stats);
   }
 }
 

@@ -55,11 +55,13 @@ ResolverSender::Result DeleteAccounts(Store& store, const resolver::Deletion& de
 StoreRequests::StoreRequests(io::Loop& loop, std::unique_ptr<Store> store, AccountLookups& accounts,
                              ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
                              const session::ServerSettings& settings,
-                             const delivery::Accounts& names)
+                             const delivery::Accounts& names,
+                             std::span<const delivery::ShardStats* const> stats)
     : accounts_(accounts),
       sender_(sender),
       timers_(timers),
       names_(names),
+      stats_(stats),
       is_cache_(settings.options.resolver.kind == ResolverOptions::Kind::kCache),
       allows_delete_(is_cache_ || settings.options.resolver.allow_delete),
       system_account_(settings.options.system_account),
@@ -235,10 +237,12 @@ void StoreRequests::Fetch(const std::string& account) {
   });
 }
 
-// Servers behind links are counted by their events, which lag behind a link's start and its end.
+// Servers behind links and gateways are counted by their events, which lag behind a link's start
+// and its end.
 size_t StoreRequests::CountPeers() const {
   const auto system = names_.Find(system_account_);
-  const auto links = static_cast<size_t>(system ? names_[*system].leaves.load() : 0);
+  auto links = static_cast<size_t>(system ? names_[*system].leaves.load() : 0);
+  for (const delivery::ShardStats* const stats : stats_) links += stats->outbound_gateways.Get();
   return remotes_ + links == 0 ? 0 : remotes_ + std::max(links, linked_servers_);
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,7 +21,8 @@ class StoreRequests {
  public:
   StoreRequests(io::Loop& loop, std::unique_ptr<resolver::Store> store, AccountLookups& accounts,
                 ResolverSender& sender, base::TimerWheel& timers, base::Log& log,
-                const session::ServerSettings& settings, const delivery::Accounts& names);
+                const session::ServerSettings& settings, const delivery::Accounts& names,
+                std::span<const delivery::ShardStats* const> stats);
   ~StoreRequests() { expiry_timer_.Disarm(); }
   StoreRequests(const StoreRequests&) = delete;
   StoreRequests& operator=(const StoreRequests&) = delete;
@@ -45,7 +47,7 @@ class StoreRequests {
   void Delete(shard::ResolverMessage request);
   void List(const std::string& reply);
   void Lend(const std::string& account, const std::string& reply);
-  // The other servers that share the system account, through routes or links.
+  // The other servers that share the system account, through routes, links or gateways.
   size_t CountPeers() const;
   void AskOthers(const std::string& account);
   void OnFetched(shard::ResolverMessage answer);
@@ -56,6 +58,7 @@ class StoreRequests {
   ResolverSender& sender_;
   base::TimerWheel& timers_;
   const delivery::Accounts& names_;
+  const std::span<const delivery::ShardStats* const> stats_;
   const bool is_cache_;
   const bool allows_delete_;
   const std::string system_account_;

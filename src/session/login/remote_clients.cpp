@@ -36,8 +36,8 @@ void RemoteClients::Open() {
   const Options& options = context_.settings->options;
   const bool spans_links = !options.access.operators.empty() &&
                            (options.leafnodes.port != 0 || !options.leafnodes.remotes.empty());
-  if (!may_open_ || (options.cluster.port == 0 && !spans_links) || options.system_account.empty())
-    return;
+  const bool has_others = options.cluster.port != 0 || options.gateway.port != 0 || spans_links;
+  if (!may_open_ || !has_others || options.system_account.empty()) return;
   may_open_ = false;
   is_open_ = true;
   system_ = context_.accounts.NumberOf(options.system_account);
@@ -152,10 +152,11 @@ void RemoteClients::Import(handover::Reader& in) {
 
 void RemoteClients::OnMessage(const Subscription&, const Message& message,
                               const delivery::Source& source) {
-  const bool has_crossed_link = HasCrossedLink(message, source);
-  if (has_crossed_link ? context_.options->access.operators.empty() : !IsRouted(source.origin))
-    return;
   for (uint32_t i = 0; i < message.count && event_bytes_ < kBytesMax; ++i) {
+    const bool has_crossed_link =
+        WhenceOf(context_, message.Part(i, 1), source) == Whence::kBeyondLink;
+    if (has_crossed_link ? context_.options->access.operators.empty() : !IsFromPeer(source.origin))
+      continue;
     events_.push_back(
         {std::string(message.payload_line(i).substr(message.header_bytes)), has_crossed_link});
     event_bytes_ += events_.back().text.size() + sizeof(Event);

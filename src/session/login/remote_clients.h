@@ -14,7 +14,7 @@
 
 namespace martlet::session {
 
-/// Follows the CONNS events of the system account, so that a limit holds for the whole cluster.
+/// Follows the CONNS events of the system account, so that a limit holds for all clusters.
 /// In operator mode the limit on clients also spans links that share the system account. Without
 /// an operator, an account of the same name beyond a link may be another tenant's.
 ///

@@ -3,13 +3,16 @@
 #include <memory>
 #include <string_view>
 
+#include "json/reader.h"
+#include "session/gateway/gateway_context.h"
 #include "session/system/system_requests.h"
 
 namespace martlet::session {
 
 void LinkedServers::Open(AccountId system) {
-  const LeafOptions& options = context_.settings->options.leafnodes;
-  if (!may_open_ || (options.port == 0 && options.remotes.empty())) return;
+  const Options& options = context_.settings->options;
+  const bool has_links = options.leafnodes.port != 0 || !options.leafnodes.remotes.empty();
+  if (!may_open_ || (!has_links && options.gateway.port == 0)) return;
   may_open_ = false;
   Subscribe(system, "$SYS.SERVER.*.STATSZ");
   Subscribe(system, "$SYS.SERVER.*.SHUTDOWN");
@@ -27,7 +30,7 @@ void LinkedServers::OnMessage(const Subscription&, const Message& message,
   constexpr size_t kPrefixBytes = std::string_view("$SYS.SERVER.").size();
   const std::string_view id =
       message.subject.substr(kPrefixBytes, message.subject.rfind('.') - kPrefixBytes);
-  if (!HasCrossedLink(message, source) || id.size() > kIdBytesMax) return;
+  if (id.size() > kIdBytesMax || WhenceOf(context_, message, source) == Whence::kOwnCluster) return;
   const auto known = heard_ms_.find(std::string(id));
   if (message.subject.ends_with(".SHUTDOWN")) {
     if (known == heard_ms_.end()) return;
@@ -69,6 +72,27 @@ void LinkedServers::Import(handover::Reader& in) {
       context_.stats.linked_servers.Add();
   }
   if (!heard_ms_.empty()) WantWork();
+}
+
+Whence WhenceOf(ShardContext& context, const Message& message, const delivery::Source& source) {
+  constexpr size_t kReadBytesMax = 65536;  // the server comes first, and the rest may be megabytes
+  if (HasCrossedLink(message, source)) return Whence::kBeyondLink;
+  if (context.gateway == nullptr || !IsFromPeer(source.origin)) return Whence::kOwnCluster;
+  std::string cluster;
+  bool names_server = false;
+  const auto take = [&](std::string_view name, const json::Value& value) {
+    names_server |= name == "id";
+    if (name == "cluster") cluster = value.text;
+  };
+  const std::string_view body = message.payload.substr(message.header_bytes, kReadBytesMax);
+  (void)json::ReadObject(body, [&](std::string_view name, const json::Value& value) {
+    if (name == "server") (void)json::ReadObject(value.text, take);
+    if (message.subject.ends_with(".SHUTDOWN")) take(name, value);
+  });
+  if (!names_server || cluster == context.options->gateway.name) return Whence::kOwnCluster;
+  return context.gateway->replies.FindCluster(ReplyRouter::HashOf(cluster)) == nullptr
+             ? Whence::kBeyondLink
+             : Whence::kOtherCluster;
 }
 
 void TellOfNewcomer(ShardContext& context) {

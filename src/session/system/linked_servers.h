@@ -1,4 +1,4 @@
-// Counts the servers that share the system account with this one through links.
+// Counts the servers that share the system account with this one through links and gateways.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,9 @@
 
 namespace martlet::session {
 
-/// Tools wait for as many answers as STATSZ has `active_servers`. A server beyond a link counts
-/// from its first STATSZ event until its SHUTDOWN event, or until it has been silent for kSilentMs.
+/// Tools wait for as many answers as STATSZ has `active_servers`. A server beyond a link or a
+/// gateway counts from its first STATSZ event until its SHUTDOWN event, or until it has been silent
+/// for kSilentMs.
 ///
 /// Thread: its shard's. The count is ShardStats::linked_servers.
 /// Bound:  kServersMax; further ones are not counted.
@@ -27,7 +28,8 @@ class LinkedServers final : public Service {
   using Service::Service;
   ~LinkedServers() override { Close(); }
 
-  /// Does nothing if it has been opened or closed, or while no links are configured.
+  /// Does nothing if it has been opened or closed, or while neither links nor gateways are
+  /// configured.
   void Open(AccountId system);
   void Close();
 
@@ -51,6 +53,11 @@ class LinkedServers final : public Service {
 inline bool HasCrossedLink(const Message& message, const delivery::Source& source) {
   return IsFromLeaf(source.origin) || !message.leaf_origin().empty();
 }
+
+/// Where the server is that an event or an answer names. Neither a gateway nor a route tells how
+/// far a message has come.
+enum class Whence : uint8_t { kOwnCluster, kOtherCluster, kBeyondLink };
+Whence WhenceOf(ShardContext& context, const Message& message, const delivery::Source& source);
 
 /// Has this server repeat its STATSZ event soon, for a server that has not heard it yet.
 void TellOfNewcomer(ShardContext& context);

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "delivery/delivery.h"
+#include "delivery/leaf_peer.h"
 #include "session/interest/imports.h"
 #include "session/interest/local_interest.h"
 
@@ -68,6 +69,24 @@ bool Service::PublishOnce(AccountId account, std::string_view subject, std::stri
                           std::string_view headers, std::string_view body) {
   return context_.delivery->Publish(Compose(account, subject, reply, headers, body), nullptr,
                                     context_.cache.MatchOnce(account, subject));
+}
+
+bool Service::PublishToOtherCluster(AccountId account, std::string_view subject,
+                                    std::string_view reply, std::string_view body) {
+  const subject::Filter* picked = nullptr;
+  uint32_t seen = 0;
+  for (const subject::MatchResult::Group& group : context_.cache.Match(account, subject).groups) {
+    for (const subject::Filter* const filter : group.leaves) {
+      const bool is_of_gateway = delivery::PeerOf(*filter).gateway != nullptr;
+      if (is_of_gateway && context_.random.Below(++seen) == 0) picked = filter;
+    }
+  }
+  if (picked == nullptr) return false;
+  context_.delivery->peers().AddTarget(picked->route(), picked->queue());
+  context_.delivery->peers().SendToTargets(
+      Compose(account, subject, reply, {}, body),
+      {.client = nullptr, .id = 0, .shard = context_.shard, .origin = Origin::kServer});
+  return true;
 }
 
 void Service::Respond(AccountId account, std::string_view subject, std::string_view reply,

@@ -53,6 +53,10 @@ class Service : public delivery::MessageHandler {
   /// The same for a subject that is used once.
   bool PublishOnce(AccountId account, std::string_view subject, std::string_view reply,
                    std::string_view headers, std::string_view body);
+  /// Sends it to one member of a queue group in another cluster, which is picked at random. Returns
+  /// false if none has a member.
+  bool PublishToOtherCluster(AccountId account, std::string_view subject, std::string_view reply,
+                             std::string_view body);
   /// Responds to the reply subject of a request; see Delivery::Respond.
   void Respond(AccountId account, std::string_view subject, std::string_view reply,
                std::string_view headers, std::string_view body, bool trusted);

@@ -114,9 +114,9 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     body.remove_prefix(headers.size());
     if (message.subject.starts_with(inbox_)) {
       // An account of that name beyond a link need not be the client's. Its own link answers it.
-      if (HasCrossedLink(message, source)) return;
+      if (WhenceOf(context_, message.Part(i, 1), source) == Whence::kBeyondLink) continue;
       returned_.push_back({std::string(message.subject.substr(inbox_.size())), std::string(body),
-                           !IsRouted(source.origin)});
+                           !IsFromPeer(source.origin)});
       WantWork();
       continue;
     }
@@ -130,7 +130,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     request->body = body;
     // Each import adds a header, also on a nats-server. Odd headers could hide that one from a
     // search.
-    request->is_from_system_user = headers.empty() && !HasCrossedLink(message, source);
+    request->is_from_system_user =
+        headers.empty() && !HasCrossedLink(message, source) && !IsFromGateway(source.origin);
     request->accepted_encoding =
         proto::FindHeader(headers, "Accept-Encoding").substr(0, kBytesOfRequest / 4);
     request->bytes = kBytesOfRequest + message.subject.size() + message.reply.size() + body.size();
@@ -167,7 +168,8 @@ void SystemRequests::AddToCount(const Returned& answer) {
   std::from_chars(answer.body.data(), answer.body.data() + answer.body.size(), number);
   count.sum += number;
   count.has_local |= answer.is_local;
-  const uint64_t wait_ms = context_.settings->options.cluster.port == 0 ? 1 : kCountMs;
+  const Options& options = context_.settings->options;
+  const uint64_t wait_ms = options.cluster.port == 0 && options.gateway.port == 0 ? 1 : kCountMs;
   if (count.due_ms == 0) count.due_ms = context_.timers.now() + wait_ms;
   if (!counts_timer_.armed()) context_.timers.Arm(counts_timer_, wait_ms);
 }
