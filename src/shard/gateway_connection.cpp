@@ -75,6 +75,7 @@ void GatewayConnection::Report(gateway::LinkEvent event) {
 
 void GatewayConnection::LeaveBooks() {
   handshake_timer_.Disarm();
+  shard_.RecordClosed(session_);
   session_.Detach();
   shard_.gateways().Forget(*this);
   Report(cluster::LinkClosed{session_.id(), session_.close_reason()});

@@ -146,6 +146,7 @@ class Shard {
   bool sends_itself() const { return sends_itself_; }
   /// A client closes; it is still in the books.
   void RecordClosed(const session::ClientSession& client) { snapshots_.Remember(client); }
+  void RecordClosed(const session::GatewaySession& link) { snapshots_.Remember(link); }
   void ReapLater(Connection& connection) { gone_.push_back(&connection); }
   /// Takes ownership of a new connection of any kind.
   void Own(Connection* connection) { connections_.insert(connection); }
