@@ -87,6 +87,10 @@ void ResolverPort::Send(const ResolverMessage& message) {
   if (message.reply.empty()) {
     return Respond(account_, message.subject, {}, {}, message.body, /*trusted=*/true);
   }
+  // Members of this cluster would take all requests, and may all have missed the same updates.
+  if (message.subject == kClaimsPackSubject && ++packs_asked_ % 2 == 1 &&
+      PublishToOtherCluster(account_, message.subject, message.reply, message.body))
+    return;
   // A queue group prefers its local member, but this request is for another server.
   const bool leaves = responder_ != nullptr && message.subject == kClaimsPackSubject;
   if (leaves) Unsubscribe(*responder_);

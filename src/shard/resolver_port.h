@@ -72,6 +72,7 @@ class ResolverPort final : public session::Service {
   bool is_open_ = false;
   subject::AccountId account_ = 0;
   delivery::Subscription* responder_ = nullptr;  // of packs
+  uint64_t packs_asked_ = 0;
   size_t bytes_ = 0;
   ResolverBatch received_;
   std::vector<std::unique_ptr<ResolverBatch>> to_publish_;
