@@ -97,6 +97,9 @@ void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId acco
   Count(message);
   if (!shares_plain_ && subject::IsClusterScoped(subject::WithoutGatewayPrefix(op.subject)))
     return context().stats.refused.Add();
+  // It may come from a leaf node of that cluster, and the server behind a route could not tell.
+  if (op.subject.starts_with("$SYS.REQ.SERVER.") && op.subject.ends_with(".UPGRADE"))
+    return context().stats.refused.Add();
   if (!shares_plain_ && subject::IsMqttCopy(op.subject)) message.reply = op.reply = {};
   const Source source = SourceOf(message, op.queues);
   ReplyRouter& replies = context().gateway->replies;

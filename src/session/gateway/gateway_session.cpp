@@ -10,6 +10,7 @@
 #include "session/gateway/gateway_announcer.h"
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_interest.h"
+#include "session/system/linked_servers.h"
 #include "subject/cluster_scope.h"
 
 namespace martlet::session {
@@ -36,6 +37,9 @@ void GatewaySession::Register(gateway::Register role) {
   Enter(std::move(role));
   if (announcer_ != nullptr) announcer_->Start();
   context().timers.Arm(ping_timer_, kFirstMs + context().random.Below(kSpreadMs));
+  if (!is_outbound()) return;
+  TellOfNewcomer(context());
+  context().on_system_link();
 }
 
 void GatewaySession::Enter(gateway::Register role) {
