@@ -102,7 +102,8 @@ class Relay:
             elif not is_open or len(held) == DELAYED_READS_MAX:
                 time.sleep(left)
             elif not held or poller.poll(left * 1000):
-                if is_open := bool(data := source.recv(1 << 13 if self.bytes_per_second else 1 << 16)):
+                data = source.recv(1 << 13 if self.bytes_per_second else 1 << 16)
+                if is_open := bool(data):
                     held.append((time.monotonic() + self.delay, data))
 
 

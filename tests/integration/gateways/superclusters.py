@@ -51,18 +51,19 @@ def url(port, login=""):
 
 
 class Member(Node):
-    """A server of the cluster `region`. `gateways` has URLs by name, and `gateway` is added to that block.
+    """A server of the cluster `region`. `gateways` has URLs by name.
 
-    change() also takes these two.
+    `gateway` is added to that block, and `each_remote` to each entry of its list. change() also takes these three.
     """
 
-    def __init__(self, command, name, region, *, gateway_port=None, gateways=(), gateway="", **parts):
+    def __init__(self, command, name, region, *, gateway_port=None, gateways=(), gateway="", each_remote="", **parts):
         self.region, self.gateway_port = region, gateway_port or free_port()
-        self.gateways, self.gateway = dict(gateways), gateway
+        self.gateways, self.gateway, self.each_remote = dict(gateways), gateway, each_remote
         super().__init__(command, name, **parts)
 
     def text(self):
-        remotes = ", ".join(f"{{name: {name}, urls: {json.dumps(urls)}}}" for name, urls in self.gateways.items())
+        remotes = ", ".join(f"{{name: {name}, urls: {json.dumps(urls)}\n{self.each_remote}}}"
+                            for name, urls in self.gateways.items())
         # The default of two seconds would make the machine's load the judge.
         patience = "" if "authorization" in self.gateway else "authorization {timeout: 30}"
         return (f"{super().text()}gateway {{\nname: {self.region}\nlisten: 127.0.0.1:{self.gateway_port}\n"
@@ -82,6 +83,11 @@ class Member(Node):
         """The same, with a list for each name."""
         return {name: [link["connection"] for link in links]
                 for name, links in self.json("/gatewayz")["inbound_gateways"].items() if links}
+
+    def link_ids(self):
+        """Equal for as long as no link closes or opens."""
+        return {(name, link["cid"], link["port"]) for name, links in self.inbound().items() for link in links} | {
+            (name, link["cid"]) for name, link in self.outbound().items()}
 
     def wait_for_gateways(self, *names):
         """Until it has outbound links to exactly these. Interest may still be on its way."""
