@@ -18,6 +18,7 @@
 #include "session/system/user_info.h"
 #include "session/trace/traced_runs.h"
 #include "session/trace/tracer.h"
+#include "subject/cluster_scope.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
@@ -222,7 +223,7 @@ bool ClientPublisher::DeliverAudited(const Message& message) {
 // allow it, and either may deny it. False: the message takes the usual path.
 bool ClientPublisher::TakeDomainAlias(const Message& message) {
   const auto alias = subject::ParseDomainAlias(message.subject);
-  if (!alias) return false;
+  if (!alias) return context_.gateway != nullptr && TakeOwnAck(message);
   const Options& options = context_.settings->options;
   const auth::Permissions* allowed = client_.permissions();
   const bool denied = allowed != nullptr && (allowed->DeniesPublish(alias->subject) ||
@@ -240,6 +241,20 @@ bool ClientPublisher::TakeDomainAlias(const Message& message) {
       !DeliverAudited(mapped)) {
     Deliver(mapped, context_.cache.Match(mapped.account, mapped.subject));
   }
+  return true;
+}
+
+// A client that got a delivery in another cluster may have reconnected to the consumer's own.
+bool ClientPublisher::TakeOwnAck(const Message& message) {
+  const auto ack = subject::AckSubject::Parse(message.subject);
+  if (!ack || ack->cluster.empty()) return false;
+  std::string plain;
+  if (!subject::Unqualify(message.subject, subject::DomainOfCluster(context_.options->gateway.name),
+                          plain))
+    return false;
+  Message mapped = message;
+  mapped.subject = plain;
+  if (Admit(message)) Deliver(mapped, context_.cache.Match(mapped.account, plain));
   return true;
 }
 

@@ -38,6 +38,7 @@ class ClientPublisher {
   bool Admit(const Message& message) { return Admit(message, MayPublish(message.subject)); }
   bool Admit(const Message& message, bool permitted);
   [[gnu::noinline]] bool TakeDomainAlias(const Message& message);
+  [[gnu::noinline]] bool TakeOwnAck(const Message& message);
   bool MayPublish(std::string_view subject);
   [[gnu::cold, gnu::noinline]] void Refuse(const char* action, const char* part,
                                            std::string_view subject);
