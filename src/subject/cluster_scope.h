@@ -16,6 +16,11 @@ inline std::string DomainOfCluster(std::string_view name) {
   return domain;
 }
 
+/// The prefix of its API.
+inline std::string ApiOfCluster(std::string_view name) {
+  return "$JS." + DomainOfCluster(name) + ".API";
+}
+
 /// In the system account, the domain of all nats-servers behind gateways, which are one JetStream.
 inline constexpr std::string_view kReferenceDomain = "_";
 
@@ -68,6 +73,18 @@ inline bool IsClusterScoped(std::string_view subject) {
 /// MQTT's copies of messages for its streams. Each cluster stores them for its own sessions.
 inline bool IsMqttCopy(std::string_view subject) {
   return subject.starts_with("$MQTT.msgs.") || subject.starts_with("$MQTT.rmsgs.");
+}
+
+/// The filter of the object store that has this subject. Empty: it is no such subject. Clients put
+/// no domain in front of these, so they cross.
+inline std::string ObjectStoreFilter(std::string_view subject) {
+  constexpr std::string_view kRoot = "$O.";
+  if (!subject.starts_with(kRoot)) return {};
+  const size_t dot = subject.find('.', kRoot.size());
+  if (dot == subject.npos) return {};
+  const std::string_view kind = subject.substr(dot, 3);
+  if (kind != ".C." && kind != ".M.") return {};
+  return std::string(subject.substr(0, dot + kind.size())) + ">";
 }
 
 /// The filter by which other clusters mean this one of the cluster with that domain. Empty: none.

@@ -1,8 +1,10 @@
 // The messages that come by an inbound gateway.
 
+#include <algorithm>
 #include <optional>
 
 #include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_session.h"
 #include "session/owned_message.h"
@@ -12,6 +14,20 @@
 #include "subject/cluster_scope.h"
 
 namespace martlet::session {
+namespace {
+
+// Whether the message is for an object store, and its cluster has a bucket of that name itself.
+bool IsForBucketOf(const std::string& cluster, const Message& message, ShardContext& context) {
+  const std::string bucket = subject::ObjectStoreFilter(message.subject);
+  if (bucket.empty()) return false;
+  const subject::MatchResult& match = context.cache.Match(message.account, message.subject);
+  return std::ranges::any_of(match.leaves, [&](const subject::Filter* one) {
+    return delivery::IsOfGateway(*one) && one->text() == bucket &&
+           delivery::PeerOf(*one).origin == cluster;
+  });
+}
+
+}  // namespace
 
 void GatewaySession::OnMessage(const proto::RouteOp& op) {
   constexpr size_t kRunBytes = 65536;         // that are published in one go, at most
@@ -101,6 +117,7 @@ void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId acco
   if (op.subject.starts_with("$SYS.REQ.SERVER.") && op.subject.ends_with(".UPGRADE"))
     return context().stats.refused.Add();
   if (!shares_plain_ && subject::IsMqttCopy(op.subject)) message.reply = op.reply = {};
+  if (!own_domain_.empty() && IsForBucketOf(role_.cluster, message, context())) return;
   const Source source = SourceOf(message, op.queues);
   ReplyRouter& replies = context().gateway->replies;
   std::optional<ReplyRouter::Request> request;
