@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,7 @@ class EngineHandover;
 class ExternalOrigin;
 class JournalKeeper;
 class KeptMemory;
+class SharedSubjects;
 class Strand;
 class Strands;
 class StreamLoader;
@@ -88,7 +90,8 @@ struct EngineContext {
   absl::node_hash_map<AccountId, subject::FilterTree<ExternalOrigin*>> external_origins;
   // By Host::LinkTo(), the consumers that wait for an answer to flow control.
   absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
-  std::vector<std::string> cut_off;  // see Engine::SetCutOff()
+  std::vector<std::string> cut_off;                 // see Engine::SetCutOff()
+  std::shared_ptr<SharedSubjects> shared_subjects;  // null until the first diagnosis
   WorkList<Context> runnable;
   base::FiberQueue awaiting;  // see Await()
   bool closes = false;        // the engine takes no more work

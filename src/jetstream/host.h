@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "auth/nkey.h"
 #include "base/log_line.h"
@@ -55,9 +56,18 @@ struct Membership {
   bool founds = false;  // it begins as the only member, and the others join it
 };
 
+/// Interest of another cluster, outside of queue groups.
+struct GatewayFilter {
+  AccountId account = subject::kGlobalAccount;
+  std::string cluster;
+  std::string filter;
+};
+
 /// Thread: that of the engine.
 class Host {
  public:
+  static constexpr size_t kWalkedFilters = 1024;
+
   virtual ~Host() = default;
 
   /// From now on, messages arrive with the returned number, which is never 0.
@@ -98,6 +108,15 @@ class Host {
   /// Asks for an account that the engine does not know; with `has_streams` until it has come.
   /// False: the server has no resolver.
   virtual bool WantAccount(const std::string& /*name*/, bool /*has_streams*/) { return false; }
+
+  // For a server with gateways.
+  /// Whether requests with this prefix, such as `$JS.west.API`, go to another cluster.
+  virtual bool IsBehindGateway(AccountId /*account*/, const std::string& /*api*/) { return false; }
+  /// Looks at about kWalkedFilters filters from a place on, and returns the next place. Both the
+  /// first and the end are 0.
+  virtual uint32_t WalkGatewayInterest(uint32_t /*from*/, std::vector<GatewayFilter>& /*out*/) {
+    return 0;
+  }
 
   // For a server in a cluster.
   /// As Subscribe(), but of all servers that have called it only one gets each message.

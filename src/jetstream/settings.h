@@ -30,6 +30,7 @@ struct Settings {
   JetStreamOptions options;
   std::string server_name;
   std::string cluster_name = {};
+  std::string gateway_name = {};  // empty: the server has no gateways
   std::vector<std::string> server_tags = {};
   std::optional<subject::AccountId> system_account = {};
   std::string system_account_name = {};

@@ -117,6 +117,35 @@ bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subje
   return false;
 }
 
+bool StreamInterest::IsBehindGateway(subject::AccountId account, const std::string& api) {
+  if (context_.options->gateway.name.empty()) return false;
+  const auto leads_there = [&](subject::AccountId in, const std::string& prefix) {
+    subject::MatchResult match;
+    context_.index.Match(in, prefix + ".CONSUMER.CREATE.stream", match);
+    // A wider filter may be that of any client.
+    return std::ranges::any_of(match.leaves, [&](const subject::Filter* one) {
+      return delivery::IsOfGateway(*one) &&
+             (one->text().starts_with(api + ".") ||
+              api == subject::ApiOfCluster(delivery::PeerOf(*one).origin));
+    });
+  };
+  // For nats-servers, see ApiRelay.
+  const auto system = context_.accounts.Find(context_.options->system_account);
+  return leads_there(account, api) ||
+         (system && leads_there(*system, subject::ApiOfCluster(subject::kReferenceDomain)));
+}
+
+uint32_t StreamInterest::WalkGatewayInterest(uint32_t from,
+                                             std::vector<jetstream::GatewayFilter>& out) {
+  const auto add = [&](const subject::Filter& filter) {
+    if (!filter.remote() || filter.leaf() == nullptr || !filter.queue().empty()) return;
+    const delivery::LeafPeer& peer = delivery::PeerOf(filter);
+    if (peer.gateway != nullptr && peer.link_key == 0 && filter.weight() != 0)
+      out.push_back({filter.account(), peer.origin, std::string(filter.text())});
+  };
+  return context_.index.Walk(from, jetstream::Host::kWalkedFilters, add);
+}
+
 // The links to one cluster count as one, because another member knows them only by that.
 uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view subject) {
   for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {

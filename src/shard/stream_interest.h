@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "jetstream/engine.h"
 #include "jetstream/host.h"
@@ -26,6 +27,8 @@ class StreamInterest {
   bool HasRemoteFilter(subject::AccountId account, std::string_view filter);
   bool HasNoResponder(subject::AccountId account, std::string_view subject);
   uint64_t LinkTo(subject::AccountId account, std::string_view subject);
+  bool IsBehindGateway(subject::AccountId account, const std::string& api);
+  uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out);
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
                 std::string_view group);
 

@@ -40,6 +40,7 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
   jetstream::Settings settings = {.options = Complete(std::move(options)),
                                   .server_name = server.info.server_name,
                                   .cluster_name = server.info.cluster,
+                                  .gateway_name = server.options.gateway.name,
                                   .server_tags = server.options.server_tags,
                                   .system_account_name = server.options.system_account,
                                   .max_payload_bytes = server.options.max_payload_bytes,

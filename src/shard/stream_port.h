@@ -126,6 +126,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   uint64_t LinkTo(subject::AccountId account, std::string_view subject) override {
     return interest_.LinkTo(account, subject);
   }
+  bool IsBehindGateway(subject::AccountId account, const std::string& api) override {
+    return interest_.IsBehindGateway(account, api);
+  }
+  uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out) override {
+    return interest_.WalkGatewayInterest(from, out);
+  }
   bool WantAccount(const std::string& name, bool has_streams) override;
   uint64_t Number(delivery::Subscription& subscription);
   void Unsubscribe(uint64_t subscription) override;

@@ -135,6 +135,9 @@ size_t BeginConsumerPage(int64_t wanted, size_t total, size_t limit, json::Write
 
 // The handlers in the table of requests in api.cpp.
 using Perform = void (*)(const ApiRequest& request, ApiAnswer& answer);
+/// Refuses a placement in another cluster of the supercluster.
+ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config);
+
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer);
 void CreateStream(const ApiRequest& request, ApiAnswer& answer);
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer);

@@ -26,6 +26,7 @@ struct RestoreRequest {
 };
 
 ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
+  if (ApiError error = CheckOwnCluster(request, config)) return error;
   ApiError error = request.account.CheckRestore(config);
   // The backup of a cluster's stream opens on a single server too.
   if (error.number == kNotClusteredError && request.context.host.WantCluster() == kNotClustered) {

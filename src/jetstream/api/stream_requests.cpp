@@ -11,6 +11,7 @@
 #include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/replication/notes.h"
+#include "subject/cluster_scope.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -204,6 +205,21 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
 
 }  // namespace
 
+ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config) {
+  const std::string& own = request.context.settings.gateway_name;
+  if (own.empty() || !config.placement) return {};
+  const std::string& wanted = config.placement->cluster;
+  if (wanted.empty() || wanted == own) return {};
+  // One from before the gateways stays changeable.
+  const auto before = request.account.listing().Find(config.name).config;
+  if (before != nullptr && before->placement == config.placement) return {};
+  return {10005,
+          "no suitable peers for placement, each cluster has its own JetStream and this is " +
+              base::GoQuote(own) + ": use the domain " +
+              base::GoQuote(subject::DomainOfCluster(wanted)) +
+              ", or move the stream with 'martlet jetstream migrate'"};
+}
+
 void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   CapacityRequest wanted;
   const bool asks_capacity = request.HasObject() &&
@@ -235,6 +251,7 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json.EndObject();
   if (is_tiered) WriteTiers(account, usage, json);
   if (asks_capacity) {
+    json.OptionalMember("martlet_gateway", request.context.settings.gateway_name);
     json.Key("martlet_capacity");
     WriteFields(CheckCapacity(account, *wanted.streams), json);
   }
@@ -246,12 +263,14 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (config.name.find_first_of("/\\") != std::string::npos) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
+  if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
   request.registry().Create(request, config, config.pedantic, answer);
 }
 
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
+  if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
   request.registry().Update(request, config, config.pedantic, answer);
 }
 

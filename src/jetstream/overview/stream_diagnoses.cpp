@@ -6,6 +6,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/overview/rows.h"
+#include "jetstream/overview/shared_subjects.h"
 #include "jetstream/overview/stop_check.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
@@ -263,6 +264,11 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max) {
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   DiagnoseOwn(report, report.diagnoses);
+  if (!asker.settings.gateway_name.empty()) {
+    std::shared_ptr<SharedSubjects>& shared = asker.engine.shared_subjects;
+    if (shared == nullptr) shared = std::make_shared<SharedSubjects>();
+    shared->Diagnose(asker, report.diagnoses);
+  }
   Cluster* const cluster = asker.engine.cluster;
   StopCheck check;
   if (cluster == nullptr) {

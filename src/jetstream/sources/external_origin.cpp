@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/account.h"
@@ -69,10 +70,18 @@ void ExternalOrigin::Leave() {
   DeleteConsumer();
 }
 
+// Streams of two clusters may have the same name, account and domain. Other origins keep the plain
+// name when a server gets gateways, because a work queue takes no second consumer.
+std::string ExternalOrigin::OwnName() {
+  is_in_other_cluster_ = is_in_other_cluster_ || context_.host.IsBehindGateway(account_, api_);
+  if (!is_in_other_cluster_) return feed_.consumer();
+  return feed_.consumer() + "-" + auth::ShortHash(context_.settings.gateway_name);
+}
+
 void ExternalOrigin::DeleteConsumer() {
-  Send(api_ + ".CONSUMER.DELETE." + source_.name + "." +
-           (consumer_.empty() ? feed_.consumer() : consumer_),
-       "$JSC.R." + context_.NewId(), {}, {});
+  Send(
+      api_ + ".CONSUMER.DELETE." + source_.name + "." + (consumer_.empty() ? OwnName() : consumer_),
+      "$JSC.R." + context_.NewId(), {}, {});
 }
 
 // Asking ------------------------------------------------------------------------------------------
@@ -109,7 +118,7 @@ OriginRequest ExternalOrigin::NextRequest() {
   const std::string kind = target_.config().mirror ? "_nats.mirror." : "_nats.src.";
   ConsumerConfig config;
   config.sourcing = !is_old_;
-  config.name = is_old_ ? feed_.consumer() + "_" + context_.NewId() : feed_.consumer();
+  config.name = is_old_ ? feed_.consumer() + "_" + context_.NewId() : OwnName();
   config.deliver_subject = deliver_prefix_ + std::to_string(requests_);
   config.max_ack_pending = declines_ack_limit_ ? -1 : 0;
   config.inactive_threshold_ns = inherits_threshold_ ? 0 : 10 * kSecondNs;
@@ -121,9 +130,11 @@ OriginRequest ExternalOrigin::NextRequest() {
 
 void ExternalOrigin::Ask() {
   if (is_cut_off_ && !CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
-  const OriginRequest request = NextRequest();
+  OriginRequest request = NextRequest();
   Watch(request.subject);
   if (!CheckInterest()) return context_.timers.Arm(timer_, kCutOffMs);
+  // Another shard may have taken the gateway's interest just now.
+  if (!is_in_other_cluster_ && OwnName() != feed_.consumer()) request = NextRequest();
   // It would count against the origin's limit until it expires.
   if (std::exchange(is_direct_, false)) DeleteConsumer();
   Send(request.subject, reply_, request.headers, request.body);
@@ -183,7 +194,7 @@ void ExternalOrigin::OnAnswer(const Incoming& message) {
   silence_ms_ = std::max(silence_ms_, least_silence_ms_);
   is_old_ = !answer->is_sourcing;
   consumer_ = std::move(answer->consumer);
-  is_direct_ = !source_.consumer && answer->is_direct && consumer_ != feed_.consumer();
+  is_direct_ = !source_.consumer && answer->is_direct && consumer_ != OwnName();
   delivered_ = 0;
   last_sequence_ = answer->passed;
   pending_ = answer->pending;

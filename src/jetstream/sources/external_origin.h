@@ -84,6 +84,8 @@ class ExternalOrigin {
   /// What shows that an error is over. Each also ends those before it.
   enum class Progress : uint8_t { kAnswer, kDelivery, kFlow };
 
+  /// Of the consumer that it asks for.
+  std::string OwnName();
   void DeleteConsumer();
   void BeginRound();
   void Ask();
@@ -144,11 +146,12 @@ class ExternalOrigin {
   uint64_t queued_messages_ = 0;
   uint64_t pending_ = 0;
 
-  bool is_recreated_ = false;   // the follower's position is about another stream
-  bool is_old_ = false;         // the origin does not know `sourcing`
-  bool is_silent_ = false;      // at the last look
-  bool is_cut_off_ = false;     // nobody took its requests at the last look
-  bool listens_first_ = false;  // it subscribes to a named consumer before the reset
+  bool is_in_other_cluster_ = false;  // the origin, once that has been seen
+  bool is_recreated_ = false;         // the follower's position is about another stream
+  bool is_old_ = false;               // the origin does not know `sourcing`
+  bool is_silent_ = false;            // at the last look
+  bool is_cut_off_ = false;           // nobody took its requests at the last look
+  bool listens_first_ = false;        // it subscribes to a named consumer before the reset
   // A nats-server applies `consumer_limits` to this consumer too.
   bool declines_ack_limit_ = false;
   bool inherits_threshold_ = false;

@@ -235,7 +235,14 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   json.OptionalMember("seq", position());
   json.Member("active", heard_ns != 0 ? silence : -1);
   ApiError error = !exists ? target_.account().CheckOnline(source_.name) : error_;
-  if (!exists && !error) error = StreamNotFound();
+  if (!exists && !error) {
+    error = StreamNotFound();
+    // In a supercluster of nats-server the name is enough.
+    if (const std::string& cluster = context_.settings.gateway_name; !cluster.empty()) {
+      error.text += " in cluster " + cluster +
+                    "; for a stream of another cluster, set external.api to $JS.<cluster>.API";
+    }
+  }
   if (is_external && external_->error()) error = external_->error();
   if (error) WriteError(error, json);
   json.OptionalMember("filter_subject", source_.filter);

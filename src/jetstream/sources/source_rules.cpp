@@ -8,6 +8,7 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "subject/cluster_scope.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 #include "subject/transform_check.h"
@@ -186,9 +187,11 @@ std::string StreamSource::Key() const {
 }
 
 bool IsExternal(const Settings& settings, const StreamSource& source) {
+  if (!source.external) return false;
+  const std::string& api = source.external->api_prefix;
   const std::string& domain = settings.options.domain;
-  return source.external &&
-         (domain.empty() || source.external->api_prefix != "$JS." + domain + ".API");
+  return (domain.empty() || api != "$JS." + domain + ".API") &&
+         (settings.gateway_name.empty() || api != subject::ApiOfCluster(settings.gateway_name));
 }
 
 // The server sets `mirror_direct` by itself, so that is nobody's consent to stale reads.
