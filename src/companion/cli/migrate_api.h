@@ -33,6 +33,7 @@ class MigrateApi final : public migrate::Api {
   absl::Status Publish(const std::string& subject) override;
   absl::Status Sleep(uint64_t ns) override;
   uint64_t max_payload() const override { return max_payload_; }
+  std::string cluster() const override { return session_->connection().server().cluster; }
 
  private:
   absl::Status AskSome(const std::vector<migrate::Request>& requests,

@@ -81,6 +81,11 @@ void AddMigrateCommand(CLI::App& jetstream, Program& program) {
                     "Publishers and consumers have stopped: finish the copies and put them to use");
   command->add_flag("--allow-open-link", options.allows_open_link,
                     "Promote although the link carries other messages than those of the mirrors");
+  command
+      ->add_flag(
+          "--delete-source", options.deletes_source,
+          "After the promotion, delete the source's streams; for clusters that gateways join")
+      ->needs("--promote");
   AddDuration(*command, "--quiet", flags->quiet,
               "How long the source must be unchanged before the promotion (1s)");
   AddDuration(*command, "--wait", flags->wait,

@@ -49,6 +49,8 @@ class Api {
   virtual absl::Status Sleep(uint64_t ns) = 0;
   /// The largest message that its server takes.
   virtual uint64_t max_payload() const = 0;
+  /// The name of its server's cluster, or empty.
+  virtual std::string cluster() const = 0;
 
  protected:
   ~Api() = default;

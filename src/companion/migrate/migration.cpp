@@ -21,6 +21,10 @@ constexpr char kOpenLinkAdvice[] =
     ", so after the promotion both sides could store one publish and take one acknowledgement. "
     "Restrict the link's user as the manual shows, or pass --allow-open-link and remove the link "
     "before applications start";
+constexpr char kGatewayAdvice[] =
+    "gateways join the two clusters, so a stream and its promoted copy would both store each "
+    "publish. Pass --delete-source, or --allow-open-link and delete the source's streams before "
+    "applications start";
 
 uint64_t Now() { return base::MonotonicNanoseconds(); }
 
@@ -54,8 +58,10 @@ class Migration {
   absl::Status CheckFollowers();
   absl::Status Prepare(Placed& placed);
   absl::StatusOr<Outcome> Promote();
+  absl::Status DeleteSource();
 
   void Progress(const std::string& line, bool has_advanced);
+  bool needs_narrow_link() const { return !options_.allows_open_link && !options_.deletes_source; }
 
   Api& source_;
   Api& target_;
@@ -177,8 +183,9 @@ std::vector<Check> Migration::ChecksOf(bool mirrored) const {
 
 absl::StatusOr<Outcome> Migration::CatchUp() {
   if (absl::Status started = StartMirrors(); !started.ok()) return started;
-  const absl::Status link =
-      options_.allows_open_link ? absl::OkStatus() : CheckLinkIsNarrow(source_, target_);
+  const absl::Status link = needs_narrow_link() && !planner_.crosses_gateway()
+                                ? CheckLinkIsNarrow(source_, target_)
+                                : absl::OkStatus();
   std::vector<Check> checks = ChecksOf(true);
   // Each pass verifies what was published during the one before, as long as that gets less.
   for (uint64_t before_ns = UINT64_MAX;;) {
@@ -206,7 +213,9 @@ absl::StatusOr<Outcome> Migration::CatchUp() {
                    Counted(bytes, "byte"));
   }
   if (!link.ok()) options_.print("warning: " + std::string(link.message()) + kOpenLinkAdvice);
-  options_.print("next: stop publishers and consumers, and run this again with --promote");
+  options_.print(
+      std::string("next: stop publishers and consumers, and run this again with --promote") +
+      (planner_.crosses_gateway() ? " --delete-source" : ""));
   return link.ok() ? Outcome::kDone : Outcome::kWarnings;
 }
 
@@ -291,7 +300,7 @@ absl::Status Migration::CheckFollowers() {
 absl::Status Migration::Prepare(Placed& placed) {
   // Snapshots are not taken over and over of a source that is in use.
   absl::Status status = std::exchange(was_in_use_, true) ? CheckUnchanged() : absl::OkStatus();
-  if (status.ok() && !options_.allows_open_link) {
+  if (status.ok() && needs_narrow_link()) {
     status = CheckLinkIsNarrow(source_, target_);
     if (!status.ok()) return {status.code(), std::string(status.message()) + kOpenLinkAdvice};
   }
@@ -345,9 +354,23 @@ absl::StatusOr<Outcome> Migration::Promote() {
     options_.print(item.stream.name + ": created on the source during the promotion; not copied");
     return Outcome::kSourceMoved;
   }
+  if (absl::Status deleted = DeleteSource(); !deleted.ok()) return deleted;
   options_.progress("the promotion took " + Lasting(Now() - began_ns_));
-  options_.print("next: start the applications on the target");
+  options_.print(planner_.crosses_gateway() && !options_.deletes_source
+                     ? "next: delete the streams on the source, then start the applications"
+                     : "next: start the applications on the target");
   return placed.warnings.empty() ? Outcome::kDone : Outcome::kWarnings;
+}
+
+// REQUIRES: the plan has just found all streams promoted, and the source unchanged since.
+absl::Status Migration::DeleteSource() {
+  if (!options_.deletes_source) return absl::OkStatus();
+  std::vector<Request> deletes;
+  for (const Item& item : planner_.items())
+    deletes.push_back({"STREAM.DELETE." + item.stream.name});
+  absl::Status status = PerformAll(source_, deletes, kStreamNotFound);
+  if (status.ok()) options_.print("deleted on the source: " + Counted(deletes.size(), "stream"));
+  return status;
 }
 
 // The whole ---------------------------------------------------------------------------------------
@@ -361,6 +384,7 @@ absl::StatusOr<Outcome> Migration::Attempt() {
   if (std::ranges::all_of(planner_.items(),
                           [](auto& one) { return one.plan.action == Action::kNothing; })) {
     options_.print("all streams are promoted, and the source has not been used since");
+    if (absl::Status deleted = DeleteSource(); !deleted.ok()) return deleted;
     return Outcome::kDone;
   }
   return options_.promotes ? Promote() : CatchUp();
@@ -368,6 +392,8 @@ absl::StatusOr<Outcome> Migration::Attempt() {
 
 absl::StatusOr<Outcome> Migration::Run() {
   if (absl::Status found = planner_.FindLinkApi(); !found.ok()) return found;
+  if (options_.promotes && planner_.crosses_gateway() && needs_narrow_link())
+    return Within("nothing was promoted", absl::FailedPreconditionError(kGatewayAdvice));
   absl::StatusOr<Outcome> outcome = Attempt();
   const uint64_t deadline = Now() + options_.wait_ns;
   while (absl::IsAborted(outcome.status()) && Now() < deadline) {

@@ -20,8 +20,9 @@ struct MigrationOptions {
   bool is_dry_run = false;
   bool promotes = false;
   bool allows_open_link = false;
-  uint64_t quiet_ns = 0;  // how long the source must be unchanged
-  uint64_t wait_ns = 0;   // for a copy that does not advance, and for writers to pause
+  bool deletes_source = false;  // after the promotion
+  uint64_t quiet_ns = 0;        // how long the source must be unchanged
+  uint64_t wait_ns = 0;         // for a copy that does not advance, and for writers to pause
   std::function<void(const std::string& line)> print;     // results
   std::function<void(const std::string& line)> progress;  // at most once a second
 };

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "companion/migrate/survey.h"
 #include "jetstream/deadline.h"
+#include "subject/cluster_scope.h"
 
 namespace martlet::migrate {
 namespace {
@@ -23,10 +24,23 @@ std::string Counted(uint64_t count, std::string_view noun) {
 absl::Status Planner::FindLinkApi() {
   const Answer source = source_.AskAll({{"INFO"}}, 1).front();
   if (!source.status.ok()) return source.status;
-  const Answer target = target_.AskAll({{"INFO"}}, 1).front();
+  const Answer target = target_.AskAll({{"INFO", CapacityQuery({})}}, 1).front();
   if (!target.status.ok()) return target.status;
   source_account_ = source.body;
   std::string& api = options_.copies.link_api;
+  const std::string_view gateway = target.body.Text("martlet_gateway");
+  if (!gateway.empty() && !source_.cluster().empty() && source_.cluster() != gateway) {
+    // The two may also be joined by a leaf link, or the source may be no part of the supercluster.
+    const std::string by_name = subject::ApiOfCluster(source_.cluster());
+    const absl::StatusOr<std::string> info = target_.AskOnce(by_name + ".INFO", "{}");
+    crosses_gateway_ = info.ok() && ReadAnswer(*info).status.ok();
+    if (api.empty() && crosses_gateway_) api = by_name;
+  }
+  if (api.empty() && source.body.Text("domain").empty() && !gateway.empty()) {
+    return absl::FailedPreconditionError(
+        "the source has no JetStream domain, and is in no other cluster whose JetStream answers "
+        "the target through a gateway. Check the gateways, or pass --link-api");
+  }
   if (api.empty() && source.body.Text("domain").empty()) {
     return absl::FailedPreconditionError(
         "the source has no JetStream domain, and $JS.API does not cross a link. Give its account "
@@ -34,7 +48,8 @@ absl::Status Planner::FindLinkApi() {
         "--link-api '$JS.old.API'");
   }
   if (api.empty()) api = "$JS." + std::string(source.body.Text("domain")) + ".API";
-  if (api == "$JS.API" || api == "$JS." + std::string(target.body.Text("domain")) + ".API") {
+  if (api == "$JS.API" || api == "$JS." + std::string(target.body.Text("domain")) + ".API" ||
+      api == subject::ApiOfCluster(gateway)) {
     return absl::FailedPreconditionError(api + " is the target's own API, not that of the source");
   }
   return absl::OkStatus();

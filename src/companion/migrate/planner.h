@@ -45,6 +45,8 @@ class Planner {
   const std::vector<Item>& items() const { return items_; }
   /// REQUIRES: there is one.
   Item& ItemOf(const std::string& name);
+  /// Whether gateways join the two sides.
+  bool crosses_gateway() const { return crosses_gateway_; }
   /// When Plan() last read the source.
   uint64_t surveyed_ns() const { return surveyed_ns_; }
 
@@ -64,6 +66,7 @@ class Planner {
   std::vector<Item> items_;
   std::vector<std::string> leftovers_;
   JsonObject source_account_;
+  bool crosses_gateway_ = false;
   bool has_checked_servers_ = true;
   bool has_shown_plan_ = false;
   uint64_t surveyed_ns_ = 0;
