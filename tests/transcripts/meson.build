@@ -1,6 +1,6 @@
 # The golden transcripts against real processes; README.md says which build replays what.
 # By backend: the numbers of shards for clients, those for routes, and which half of the transcripts of routes, of
-# security and of leaf nodes it takes. A race needs more than one shard.
+# security, of leaf nodes and of gateways it takes. A race needs more than one shard.
 variations = {
   'none': {'io_uring': ['1,2,4', '2', 'both'], 'epoll': ['1,2,4', '1', 'both']},
   'thread': {'io_uring': ['4', '2', 'odd'], 'epoll': ['2', '2', 'even']},
@@ -11,6 +11,7 @@ replay_streams = [replay_clients, '--folder', 'jetstream']
 replay_routes = [files('replay_routes.py'), '--server', martlet_server, '--verbose']
 replay_security = [files('replay_security.py'), '--server', martlet_server]
 replay_leaves = [files('replay_leaves.py'), '--server', martlet_server, '--jobs', '8']
+replay_gateways = [files('replay_gateways.py'), '--server', martlet_server, '--jobs', '8']
 without_time = ['--timed', sanitizer == 'none' ? 'no' : 'unjudged']
 only_time = ['--timed', 'only', '--jobs', '8']
 
@@ -32,6 +33,11 @@ foreach backend, variation : variations
   # Leaf nodes and hubs.
   test('transcripts_leaves_' + backend, python3,
     args: [replay_leaves, without_time, '--backends', backend, '--half', variation[2]],
+    suite: 'transcripts')
+
+  # Gateways.
+  test('transcripts_gateways_' + backend, python3,
+    args: [replay_gateways, without_time, '--backends', backend, '--half', variation[2]],
     suite: 'transcripts')
 
   # Streams; with a sanitizer on one backend.
@@ -59,6 +65,7 @@ if sanitizer == 'none'
   test('timing-transcripts', python3, args: [replay_clients, only_time], suite: 'timing')
   test('timing-transcripts-security', python3, args: [replay_security, only_time], suite: 'timing')
   test('timing-transcripts-leaves', python3, args: [replay_leaves, only_time], suite: 'timing')
+  test('timing-transcripts-gateways', python3, args: [replay_gateways, only_time], suite: 'timing')
 
   # Every combination, and a new server for each transcript.
   foreach name, words : {

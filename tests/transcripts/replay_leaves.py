@@ -21,7 +21,6 @@ from security_peer import Peer
 from server_process import PATIENCE_SECONDS, free_port
 
 WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-HUBS = ("hub", "hub2")
 
 
 class LinkPeer(Peer):
@@ -47,6 +46,7 @@ class LinkPeer(Peer):
 class LeafPlayer(replay_security.Player):
     FOLDER = "leaf"
     PEER = LinkPeer
+    DIALLED = ("hub", "hub2")  # the kinds of connections that the server opens
 
     def __init__(self, transcript, command, certificates, patience):
         super().__init__(transcript, command, certificates, patience)
@@ -72,7 +72,7 @@ class LeafPlayer(replay_security.Player):
         with open(self.env["creds"], "w", encoding="utf-8") as file:
             file.write(self.transcript.texts.get("creds", ""))
         with contextlib.ExitStack() as stack:
-            for kind in set(self.transcript.kinds.values()).intersection(HUBS):
+            for kind in set(self.transcript.kinds.values()).intersection(self.DIALLED):
                 self.hubs[kind] = stack.enter_context(socket.create_server(("127.0.0.1", self.env[kind + "_port"])))
             super().play()
 
@@ -86,11 +86,11 @@ class LeafPlayer(replay_security.Player):
         return super().wait(peer, done_without_pings)
 
     def connect(self, kind):
-        if kind not in HUBS:
+        if kind not in self.DIALLED:
             return super().connect(kind)
         self.hubs[kind].settimeout(PATIENCE_SECONDS)
         try:
-            return LinkPeer(sock=self.hubs[kind].accept()[0])
+            return self.PEER(sock=self.hubs[kind].accept()[0])
         except TimeoutError:
             raise Fail("expected that the server dials") from None
 
