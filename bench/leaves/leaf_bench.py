@@ -50,14 +50,15 @@ def linked(command: str, compression: str) -> Iterator[tuple[Server, Server]]:
             yield above, below
 
 
-def nanoseconds_each(martlet: str, source: Server, target: Server, messages: int) -> float:
+def nanoseconds_each(martlet: str, source: Server, target: Server, messages: int, load: str = "pubsub") -> float:
     def cpu() -> int:
         return sum(time.clock_gettime_ns(~server.pid << 3 | 2) for server in (source, target))  # clock_getcpuclockid(3)
 
     def send(count: int) -> int:
         done = subprocess.run(
-            [martlet, "bench", "pubsub", "-s", f"127.0.0.1:{target.port}", "--publish-to", f"127.0.0.1:{source.port}",
-             "--size", "128", "--msgs", str(count), "--warmup", "0s", "--json", "-", "--quiet", "--no-limit"],
+            [martlet, "bench", *load.split(), "-s", f"127.0.0.1:{target.port}", "--publish-to",
+             f"127.0.0.1:{source.port}", "--size", "128", "--msgs", str(count), "--warmup", "0s", "--json", "-",
+             "--quiet", "--no-limit"],
             capture_output=True, text=True, check=False)
         if done.returncode:
             raise RuntimeError(f"martlet bench failed:\n{done.stderr[-2000:]}{done.stdout[-2000:]}")

@@ -171,6 +171,12 @@ REPORTS = [
            "resident memory of a hub with `isolate_leafnode_interest`, in one run. On loopback the default compression "
            "means S2 frames whose content is not compressed. The ratio is Martlet over nats-server.",
            f"bench/leaves/leaf_bench.py --martlet martlet {BOTH} --links {{count}}", count=10_000),
+    Report("Gateways", "CPU time of two servers in different clusters together, for a message or a request with its "
+           "reply, of 128 bytes. TLS is on the gateways only, and nats-server has no shards. The slow region wants "
+           "all messages and takes 1 MB a second: Martlet closes its link at `max_pending`, while nats-server makes "
+           "the publisher wait. Medians of three rounds. The ratio is Martlet over nats-server.",
+           f"/usr/bin/python3 bench/gateways/gateway_bench.py --martlet martlet {BOTH} --messages {{count}}",
+           count=2_000_000),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "
