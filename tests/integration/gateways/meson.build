@@ -1,9 +1,20 @@
-# Gateways. Cases with the mark `reference` mix Martlet with nats-server.
+# Gateways. Cases with the mark `reference` mix Martlet with nats-server, and have both backends in one run.
 gateway_programs = {
+  'admission': files('test_gateway_faults.py', 'test_gateway_logins.py'),
+  'operation': files('test_gateway_operation.py'),
+  'partitions': files('test_partitioned_regions.py'),
+  'routing': files('test_gateway_routing.py', 'test_gateway_topology.py'),
 }
-foreach name, file : gateway_programs
+foreach name, paths : gateway_programs
   foreach backend : cluster_backends
     test('gateways-' + name + '-' + backend, python3,
-      args: pytest + ['--backends', backend, '-m', 'not reference and not timing', files(file)], suite: 'integration')
+      args: pytest + ['--backends', backend, '-m', 'not reference', paths], suite: 'integration')
   endforeach
+  if sanitizer == 'none'
+    test('gateways-mixed-' + name, python3, args: pytest + ['-m', 'reference', paths], suite: 'interop')
+  endif
 endforeach
+if sanitizer == 'none'
+  test('long-gateways', python3, args: pytest + ['--full', gateway_programs['partitions']],
+    env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 7200)
+endif
