@@ -1,4 +1,4 @@
-"""`streams.py NATS URL`: has the `nats` command use JetStream, and prints what it sees for ../test_stream_clients.py."""
+"""`streams.py NATS URL [DOMAIN]`: has `nats` use JetStream, and prints what it sees for ../test_stream_clients.py."""
 import json
 import os
 import pathlib
@@ -12,7 +12,8 @@ import time
 def nats(words, fails=False, harmless=None):
     """What the command prints. The working directory is its home; a failure that says `harmless` is none."""
     env = {name: value for name, value in os.environ.items() if not name.startswith("NATS_")}
-    done = subprocess.run([sys.argv[1], "--server", sys.argv[2], "--timeout", "30s", *words.split()], check=False,
+    flags = ["--server", sys.argv[2], "--timeout", "30s", *(f"--js-domain={name}" for name in sys.argv[3:])]
+    done = subprocess.run([sys.argv[1], *flags, *words.split()], check=False,
                           env=env | {"HOME": os.getcwd(), "XDG_CONFIG_HOME": os.getcwd(), "NO_COLOR": "1"}, timeout=120,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if bool(done.returncode) != fails and not (harmless and harmless in done.stdout):
@@ -75,4 +76,5 @@ with tempfile.TemporaryDirectory() as home:
     os.chdir(home)
     use_stream()
     use_buckets()
-    bench()
+    if len(sys.argv) == 3:  # the clients of `nats bench` ignore --js-domain
+        bench()

@@ -1,4 +1,4 @@
-// `streams URL`: uses JetStream and prints what it sees, for ../test_stream_clients.py.
+// `streams URL [DOMAIN]`: uses JetStream and prints what it sees, for ../test_stream_clients.py.
 package main
 
 import (
@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -24,6 +25,11 @@ func sure[T any](value T, err error) T {
 func streams(url string) {
 	nc := sure(nats.Connect(url, nats.Timeout(streamsWait)))
 	defer nc.Close()
+	if len(os.Args) > 3 {
+		useStream(sure(jetstream.NewWithDomain(nc, os.Args[3])))
+		useBuckets(sure(nc.JetStream(nats.MaxWait(streamsWait), nats.Domain(os.Args[3]))))
+		return
+	}
 	useStream(sure(jetstream.New(nc)))
 	// The older API; the `nats` command covers the newer one.
 	useBuckets(sure(nc.JetStream(nats.MaxWait(streamsWait))))
