@@ -135,7 +135,8 @@ std::string Upgrader::DescribeStaying() const {
   };
   const shard::Staying& staying = handover_.staying();
   return "clients: " + both(staying.clients) + "; routes: " + both(staying.routes) +
-         "; leaf node connections: " + both(staying.links);
+         "; leaf node connections: " + both(staying.links) +
+         (control_.gateways_ == nullptr ? "" : "; gateways: " + both(staying.gateways));
 }
 
 bool Upgrader::PassesOn(int signal) {
