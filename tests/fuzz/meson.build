@@ -14,6 +14,7 @@ fuzz_targets = [
   ['fast_batch', jetstream_dep],
   ['frame', store_dep],
   ['gateway_session', [session_dep, gtest_dep]],
+  ['gateways', gateway_dep],
   ['handover', [server_dep, fake_kernel_dep, gtest_dep]],
   ['http_request', monitor_dep],
   ['jetstream', jetstream_dep],
