@@ -1,6 +1,7 @@
 sim_lib = static_library('sim',
   'checks.cpp',
   'faults.cpp',
+  'gateway_node.cpp',
   'interest.cpp',
   'join.cpp',
   'network.cpp',
@@ -10,7 +11,8 @@ sim_lib = static_library('sim',
   'scenario.cpp',
   'seeds.cpp',
   'simulation.cpp',
+  'supercluster.cpp',
   'taken_out.cpp',
   override_options: cold_options,
-  dependencies: [precompiled_dep, cluster_dep])
-sim_dep = declare_dependency(link_with: sim_lib, dependencies: [cluster_dep])
+  dependencies: [precompiled_dep, cluster_dep, gateway_dep])
+sim_dep = declare_dependency(link_with: sim_lib, dependencies: [cluster_dep, gateway_dep])

@@ -10,13 +10,19 @@ namespace {
 
 using proto::CloseReason;
 
+constexpr int kHostsPerNet = 254;
+
 }  // namespace
 
-std::string AddressOf(int server) { return "10.0.0." + std::to_string(server + 1); }
+std::string AddressOf(int server) {
+  return "10.0." + std::to_string(server / kHostsPerNet) + "." +
+         std::to_string(server % kHostsPerNet + 1);
+}
 
 int ServerAt(const std::string& address) {
-  if (!address.starts_with("10.0.0.")) return -1;
-  return std::stoi(address.substr(7)) - 1;
+  if (!address.starts_with("10.0.")) return -1;
+  return std::stoi(address.substr(5)) * kHostsPerNet +
+         std::stoi(address.substr(address.rfind('.') + 1)) - 1;
 }
 
 Node::Node(const Surroundings& world, int number) : world_(world), number_(number) {}
@@ -320,6 +326,7 @@ void Node::Settle(Actions& actions) {
   if (world_.mutant == Mutant::kMissingMember) cluster::MeshSurgery::StopMending(*mesh_);
   if (world_.mutant == Mutant::kForgottenPeer) cluster::MeshSurgery::ForgetLostPeers(*mesh_);
   if (world_.mutant == Mutant::kTakenBack) cluster::MeshSurgery::LetAnybodyIn(*mesh_);
+  if (changed_) changed_();
   Arm();
 }
 

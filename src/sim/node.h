@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -64,6 +65,14 @@ class Node final : public Network::Host {
   /// The number of messages that arrived while there was interest in them.
   int received() const { return received_; }
   const Interest& interest() const { return interest_; }
+
+  // For gateways.
+  /// Calls `changed` whenever the mesh has handled something.
+  void Watch(std::function<void()> changed) { changed_ = std::move(changed); }
+  std::vector<cluster::GatewayNews> TakeGatewayNews() { return mesh_->TakeGatewayNews(); }
+  void SendOnRoute(cluster::LinkId link, const std::string& line) {
+    if (const End* end = Find(link)) SendLine(*end, line);
+  }
 
   /// Breaks this end of a wire. With `silently` the other end is not notified, otherwise it gets a
   /// reset.
@@ -168,6 +177,7 @@ class Node final : public Network::Host {
   uint64_t armed_ms_ = UINT64_MAX;
   cluster::Settings settings_;
   std::unique_ptr<cluster::Mesh> mesh_;
+  std::function<void()> changed_;
   std::map<LinkId, End> ends_;
   std::map<std::pair<WireId, int>, LinkId> by_wire_;
   LinkId last_link_ = 0;

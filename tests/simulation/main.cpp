@@ -1,6 +1,7 @@
 // Many seeds of the simulated cluster, without the companion command.
 //
 //   simulation_run [--seed N | --seeds A..B] [--servers K] [--mutant WORD] [--upgrades] [--trace]
+//   simulation_run --clusters C [--servers K] [--subjects S] [--seed N | --seeds A..B] [--trace]
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "sim/options.h"
 #include "sim/seeds.h"
+#include "sim/supercluster.h"
 
 int main(int argc, char** argv) {
   using namespace martlet::sim;
@@ -16,6 +18,7 @@ int main(int argc, char** argv) {
     std::fflush(stdout);
   };
   Options options;
+  SuperclusterOptions joined = {.clusters = 0, .subjects = 100};
   SeedRange seeds;
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
@@ -32,9 +35,16 @@ int main(int argc, char** argv) {
     if (word == "--seed" || word == "--seeds") understood = ParseSeeds(value, seeds);
     if (word == "--mutant") understood = ParseMutant(value, options.mutant);
     if (word == "--servers") understood = (options.servers = std::atoi(value)) >= 2;
+    if (word == "--clusters") understood = (joined.clusters = std::atoi(value)) >= 2;
+    if (word == "--subjects") understood = (joined.subjects = std::atoi(value)) >= 0;
     if (understood) continue;
     std::fprintf(stderr, "simulation_run: not understood: %s %s\n", argv[i - 1], value);
     return 2;
+  }
+  if (joined.clusters != 0) {
+    if (options.servers != 0) joined.servers = options.servers;
+    joined.trace = options.trace;
+    return RunSuperclusters(seeds, joined, print) == 0 ? 0 : 1;
   }
   return RunSeeds(seeds, options, print) == 0 ? 0 : 1;
 }

@@ -12,12 +12,14 @@
 #include "companion/cli/verbs.h"
 #include "sim/join.h"
 #include "sim/seeds.h"
+#include "sim/supercluster.h"
 
 namespace martlet::cli {
 namespace {
 
 struct SimFlags {
-  std::string seeds = "1..1000";
+  std::string seeds;  // empty: the default
+  int clusters = 0;
   int servers = 0;
   std::string mutant = "none";
   bool trace = false;
@@ -41,9 +43,15 @@ absl::StatusOr<int> ShowJoins(const SimFlags& flags) {
 
 absl::StatusOr<int> Simulate(const SimFlags& flags) {
   const auto print = [](const std::string& line) { Print(line + "\n"); };
-  sim::SeedRange seeds;
-  if (!sim::ParseSeeds(flags.seeds, seeds)) {
+  sim::SeedRange seeds = {.first = 1, .last = flags.clusters == 0 ? 1000U : 1U};
+  if (!flags.seeds.empty() && !sim::ParseSeeds(flags.seeds, seeds)) {
     return absl::InvalidArgumentError("seeds are a number or a range, 1..1000: " + flags.seeds);
+  }
+  if (flags.clusters != 0) {
+    sim::SuperclusterOptions joined = {.clusters = flags.clusters, .subjects = flags.subjects};
+    if (flags.servers != 0) joined.servers = flags.servers;
+    if (flags.trace) joined.trace = print;
+    return sim::RunSuperclusters(seeds, joined, print) == 0 ? 0 : 1;
   }
   sim::Options options{.servers = flags.servers, .trace = {}};
   if (!sim::ParseMutant(flags.mutant, options.mutant)) {
@@ -74,9 +82,13 @@ void AddSimCommand(CLI::App& app, Program& program) {
       ->check(CLI::Range(1, 250))
       ->type_name("N,...");
   verb->add_option("--subjects", flags->subjects,
-                   "With --join: number of subscribed subjects on each server")
+                   "With --join or --clusters: number of subscribed subjects on each server")
       ->capture_default_str()
       ->check(CLI::Range(0, 100000));
+  verb->add_option("--clusters", flags->clusters,
+                   "Join this number of clusters by gateways, by default with 3 servers and seed 1")
+      ->check(CLI::Range(2, 50))
+      ->excludes("--join", "--mutant");
   verb->add_flag("--trace", flags->trace, "Print every event");
   verb->footer("Mutants: " + std::string(sim::MutantWords()) +
                ".\n  martlet sim --seeds 1..100000\n  martlet sim --seed 42 --trace");
