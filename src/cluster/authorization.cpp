@@ -42,7 +42,8 @@ bool Authorization::OnChecked(Link& link, const PasswordChecked& event) {
 bool Authorization::Decide(Link& link, bool right) {
   link.check = 0;
   if (right) return true;
-  if (!link.connect) link.no_redial = true;  // it is the reload that sends it away
+  // It is the reload that sends it away. A route of our own is still dialled.
+  if (!link.connect && !link.solicited) link.no_redial = true;
   Violate(link, link.user);
   return false;
 }

@@ -142,8 +142,11 @@ bool Handshake::MayConnect(Link& link, const proto::RouteConnect& connect) {
 }
 
 void Handshake::ReloadAuthorization() {
+  // An accepted link counts as solicited once its peer turns out to be a configured one. Where all
+  // servers list each other, that would leave no certificate to be checked.
+  const bool checks_all = core_.settings().maps_certificates || core_.settings().checks_known_urls;
   for (auto& [id, link] : core_.links().all()) {
-    if (link.closing() || link.solicited) continue;
+    if (link.closing() || (checks_all ? link.dialled : link.solicited)) continue;
     if ((link.connect_came || link.connect) && authorization_.Check(link)) OnAuthorized(link);
   }
 }

@@ -1,5 +1,6 @@
 """The connections of the stream shards, beside the routes."""
 import contextlib
+import pathlib
 import re
 import shutil
 import signal
@@ -18,6 +19,7 @@ CREATED = "Replication connection created"
 LOGIN, FRAME = 1, 4
 AUTHORITY = authority()
 TLS = f"tls {{{pair(Cert(AUTHORITY))}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS}}}\n"
+MAPPED = TLS.replace("tls {", "tls {verify_and_map: true, ") + "authorization {user: %s, timeout: 30}\n"
 
 
 def record(kind, body):
@@ -126,6 +128,20 @@ def test_they_stay_through_upgrades(new_cluster, route_keys):
     assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
     for member in cluster.members:
         assert member.json("/jsz")["meta_cluster"]["dropped_frames"]["malformed"] == 0
+
+
+def test_they_end_when_the_certificate_is_no_login_any_more(new_cluster):
+    cluster = connected(new_cluster, route_keys=MAPPED % "localhost")
+    upgrade(cluster.members[0])
+    cluster.wait_until_healthy()
+    cluster.check_copies("S", cluster.app.fill("S", 3, 100))
+    for member in cluster.members:
+        text = pathlib.Path(member.config_path).read_text(encoding="utf-8")
+        member.reload(text.replace("user: localhost", "user: other") + "debug: true")
+    for member in cluster.members:
+        wait_for(lambda one=member: one.json("/routez")["num_routes"] == 0, member.log)
+    wait_for(lambda: any("Replication connection closed: the route has ended" in one.log() for one in cluster.members),
+             "the end of a replication connection")
 
 
 def test_they_return_after_an_upgrade_that_cannot_keep_them(new_cluster):

@@ -1,6 +1,7 @@
 # Tests of src/cluster; sources by hand, in alphabetical order.
 test('cluster', executable('cluster_test',
   ['advertised_urls_test.cpp',
+   'certificate_login_test.cpp',
    'cluster_name_test.cpp',
    'compression_test.cpp',
    'dialer_test.cpp',
