@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "config/gateway_rules.h"
 #include "config/tuning_keys.h"
+#include "config/validate.h"
 #include "subject/account.h"
 #include "transport/tls_names.h"
 
@@ -95,6 +96,9 @@ std::vector<std::string> Adjustments(const Options& options) {
          "without operator or trusted_keys");
   unused(options.resolver.tls.enabled && options.resolver.kind != ResolverOptions::Kind::kUrl,
          "resolver_tls", "without a URL resolver");
+  unused(
+      options.ocsp_cache.preserve_revoked && !(options.ocsp_cache.enabled && UsesOcspPeer(options)),
+      "ocsp_cache.preserve_revoked", "without ocsp_peer and a cache");
   WarnOfCallout(options, lines);
   if ((cluster.tls.maps_to_user && cluster.user.empty()) ||
       (options.gateway.tls.maps_to_user && options.gateway.user.empty())) {

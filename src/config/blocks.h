@@ -43,6 +43,7 @@ struct Tls {
   bool handshake_first = false;
   nanoseconds handshake_first_fallback{0};
   std::string min_version;
+  OcspPeerOptions ocsp_peer;
   std::string cert_store;  // Windows
 };
 

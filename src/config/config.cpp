@@ -12,6 +12,7 @@
 #include "config/leaf_rules.h"
 #include "config/reading.h"
 #include "config/tuning_keys.h"
+#include "config/validate.h"
 
 namespace martlet::config {
 namespace {
@@ -67,9 +68,6 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
       result.problems.Error(config.accounts_at, std::move(text));
   }
   FinishOperators(config);
-  if (config.options.resolver.kind == ResolverOptions::Kind::kUrl) {
-    for (const Need& need : config.resolver_tls_needs) config.needs.push_back(need);
-  }
   FinishLeafNodes(config.options.leafnodes);
   if (config.options.jetstream.enabled && !config.options.leafnodes.remotes.empty()) {
     for (const Need& need : config.extension_needs) config.needs.push_back(need);
@@ -87,6 +85,14 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   config.options.websocket = WebsocketOf(config);
   config.options.mqtt = MqttOf(config);
   config.options.jetstream.store_dir = config.store_dir;
+  if (config.options.ocsp_cache.enabled && UsesOcspPeer(config.options)) {
+    for (const Need& need : config.ocsp_store_needs) config.needs.push_back(need);
+  } else {
+    for (const Need& need : config.ocsp_store_needs) {
+      config.ignored.push_back(need.where.text() + ": " + base::GoQuote(need.key) +
+                               " has no effect in Martlet");
+    }
+  }
   return result;
 }
 

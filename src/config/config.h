@@ -55,8 +55,8 @@ struct Config {
   bool has_leaf_user_list = false;
 
   std::vector<Need> needs;
-  std::vector<Need> resolver_tls_needs;  // they count only with a URL resolver
-  std::vector<Need> extension_needs;     // they count only with JetStream and remotes
+  std::vector<Need> ocsp_store_needs;  // they count only if ocsp_peer uses the cache
+  std::vector<Need> extension_needs;   // they count only with JetStream and remotes
   // Warnings for the log about keys that are not applied as written. Unlike those in Problems, they
   // do not fail -t.
   std::vector<std::string> ignored;

@@ -86,6 +86,13 @@ void ReadGatewayAuthorization(const Entry& entry, GatewayOptions& gateway) {
   gateway.auth_timeout = DurationOf(auth.timeout_seconds);
 }
 
+void ReadGatewayPingInterval(const Entry& entry, GatewayOptions& gateway) {
+  ReadDuration<&GatewayOptions::ping_interval>(entry, gateway);
+  if (gateway.ping_interval <= std::chrono::seconds(15)) return;
+  entry.reading.problems.Warn(
+      entry.value.where, "Gateway 'ping_interval' will reset to 15s which is the max for gateways");
+}
+
 template <auto kMember>
 constexpr Setting GatewaySetting(std::string_view option = "Gateway") {
   return {kGatewayOrder, option, &show::In<&Options::gateway, kMember>};
@@ -128,7 +135,7 @@ constexpr Key<GatewayOptions> kGatewayKeys[] = {
     {{"connect_backoff"}, "boolean", "false", kHot, &Read<&GatewayOptions::connect_backoff>,
      "Increase the pause after each attempt", GatewaySetting<&GatewayOptions::connect_backoff>()},
     {{"ping_interval"}, "duration, at most 15s", "as for clients, up to 15s", kHot,
-     &ReadDuration<&GatewayOptions::ping_interval>, "Time between PINGs on an idle link",
+     &ReadGatewayPingInterval, "Time between PINGs on an idle link",
      GatewaySetting<&GatewayOptions::ping_interval>()},
     {{"ping_max"}, "integer", "as for clients", kHot, &Read<&GatewayOptions::ping_max>,
      "Unanswered PINGs before the link is closed as stale",

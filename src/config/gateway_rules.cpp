@@ -83,10 +83,6 @@ std::string CheckGateway(const Config& config) {
 void AddGatewayAdjustments(const Options& options, std::vector<std::string>& lines) {
   const GatewayOptions& gateway = options.gateway;
   if (gateway.port == 0) return;
-  if (gateway.ping_interval > std::chrono::seconds(15)) {
-    lines.push_back("gateway.ping_interval " + show::Text(gateway.ping_interval) +
-                    " is out of range, using 15s");
-  }
   bool insecure = gateway.tls.insecure;
   for (const RemoteGatewayOptions& remote : gateway.remotes) insecure |= remote.tls.insecure;
   if (insecure) {
@@ -139,7 +135,7 @@ std::string GatewayBlockRefusal(const std::string& /*before*/, const std::string
 }
 
 std::string GatewayTlsRefusal(const std::string& before, const std::string& after) {
-  if (before != "disabled" && after != "disabled") return {};
+  if (before.starts_with("enabled") == after.starts_with("enabled")) return {};
   return "Gateway: turning tls on or off needs a restart";
 }
 

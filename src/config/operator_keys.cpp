@@ -171,9 +171,7 @@ void ReadResolver(const Entry& entry, Config& config) {
 
 void ReadResolverTls(const Entry& entry, Config& config) {
   Tls tls;
-  config.needs.swap(config.resolver_tls_needs);
   if (ReadTls(entry, true, tls)) config.options.resolver.tls = TlsOf(tls);
-  config.needs.swap(config.resolver_tls_needs);
 }
 
 void ReadResolverPreload(const Entry& entry, Config& config) {

@@ -47,6 +47,7 @@ std::string LineOf(const Row& row, const std::string& after) {
   if (row.reload != kHot) return {};
   // The reference forgets a letter here, and tools grep for what it prints.
   if (row.key == "client_advertise") return "Reload: client_advertise = " + after;
+  if (row.key == "ocsp_cache") return "Reloaded OCSP peer cache";
   if (row.line == nullptr) return "Reloaded: " + row.key + " = " + after;
   std::string line = row.line;
   if (line.empty()) return {};

@@ -276,7 +276,7 @@ void ReadUnixSocket(const Entry& entry, Config& config);
 void ReadMqtt(const Entry& entry, Config& config);
 void ReadOcsp(const Entry& entry, Config& config);
 void ReadOcspCache(const Entry& entry, Config& config);
-bool CheckOcspPeer(const Entry& entry);
+void ReadOcspPeer(const Entry& entry, Tls& tls);
 void ReadOperators(const Entry& entry, Config& config);
 void ReadResolver(const Entry& entry, Config& config);
 void ReadResolverTls(const Entry& entry, Config& config);

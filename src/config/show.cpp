@@ -84,6 +84,15 @@ std::string ImportsText(const std::vector<ImportOptions>& imports) {
   return text;
 }
 
+std::string OcspPeerText(const OcspPeerOptions& peer) {
+  if (!peer.verify) return {};
+  return " ocsp_peer={ca_timeout=" + Text(peer.timeout) +
+         " allowed_clockskew=" + Text(peer.allowed_clock_skew) +
+         " cache_ttl_when_next_update_unset=" + Text(peer.default_lifetime) +
+         " warn_only=" + Text(peer.warn_only) + " unknown_is_good=" + Text(peer.unknown_is_good) +
+         " allow_when_ca_unreachable=" + Text(peer.allow_when_unreachable) + "}";
+}
+
 bool HasCertificateUsers(const Options& options, std::string_view type) {
   const std::vector<std::string>& types = options.access.certificate_types;
   return std::find(types.begin(), types.end(), type) != types.end();
@@ -133,7 +142,8 @@ std::string Text(const TlsOptions& tls) {
          " pinned_certs=" + Text(tls.pinned_certs) +
          // Only if they are set, so that the text of an older release compares equal.
          (tls.maps_to_user ? " verify_and_map" : "") +
-         (tls.checks_known_urls ? " verify_cert_and_check_known_urls" : "");
+         (tls.checks_known_urls ? " verify_cert_and_check_known_urls" : "") +
+         OcspPeerText(tls.ocsp_peer);
 }
 
 std::string Bytes(int64_t count) {
@@ -318,6 +328,11 @@ std::string TlsMap(const Options& options) {
 std::string ClientTls(const Options& options) { return Text(options.tls); }
 std::string TlsRateLimit(const Options& options) {
   return Text(options.tls.connections_per_second);
+}
+std::string OcspCacheText(const Options& options) {
+  const OcspCacheOptions& cache = options.ocsp_cache;
+  return std::string(cache.enabled ? "local" : "none") +
+         (cache.preserve_revoked ? " preserve_revoked" : "");
 }
 std::string OcspText(const Options& options) {
   constexpr const char* kModes[] = {"auto", "always", "must", "never"};

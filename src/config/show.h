@@ -68,6 +68,7 @@ std::string JetStreamLimits(const Options& options);
 std::string MqttText(const Options& options);
 std::string NkeyUsers(const Options& options);
 std::string NoAuthUser(const Options& options);
+std::string OcspCacheText(const Options& options);
 std::string OcspText(const Options& options);
 std::string PasswordUsers(const Options& options);
 std::string PinnedCerts(const Options& options);

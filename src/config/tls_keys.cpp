@@ -227,12 +227,6 @@ void ReadHandshakeFirst(const Entry& entry, Tls& tls) {
   tls.handshake_first_fallback = *delay;
 }
 
-void ReadOcspPeer(const Entry& entry, Tls&) {
-  const bool* on = entry.value.As<bool>();
-  if (on == nullptr || *on) entry.Needs("OCSP");
-  CheckOcspPeer(entry);
-}
-
 bool ReadPair(const Value& value, Reading& reading, Tls::Pair& pair) {
   const std::string about = "error parsing certificates config: ";
   const Map* map = value.map();
@@ -329,8 +323,8 @@ constexpr Key<Tls> kTlsKeys[] = {
     {{"connection_rate_limit"}, "integer", "0", kRestart, &ReadRateLimit,
      "Maximum handshakes per second",
      {630, "TLSRateLimit", &show::TlsRateLimit}},
-    {{"ocsp_peer"}, "boolean or map", "false", kUnsupported, &ReadOcspPeer,
-     "Check the other side's certificate with OCSP"},
+    {{"ocsp_peer"}, "boolean or map", "false", kHot, &ReadOcspPeer,
+     "Ask the OCSP responders of the other side's certificates whether they are revoked"},
     {{"cert_store"}, "string", "", kUnsupported, &ReadCertStore, "Windows only"},
     {{"cert_match"}, "string", "", kNoEffect, &ReadStoreText<kCertMatch>, "Windows only"},
     {{"cert_match_by"}, "string", "", kNoEffect, &ReadStoreText<kCertMatchBy>, "Windows only"},
@@ -442,6 +436,7 @@ TlsOptions TlsOf(const std::optional<Tls>& from) {
   options.first_fallback = from->handshake_first_fallback;
   options.connections_per_second = from->connections_per_second;
   options.insecure = from->insecure;
+  options.ocsp_peer = from->ocsp_peer;
   return options;
 }
 

@@ -11,13 +11,21 @@ namespace {
 
 using base::GoQuote;
 
-// A number of seconds or a duration in a string.
-void CheckOcspSeconds(const Entry& entry, std::string_view about) {
-  if (entry.value.As<int64_t>() != nullptr || entry.value.As<double>() != nullptr) return;
-  const std::string* text = entry.value.As<std::string>();
-  if (text == nullptr) return entry.Error(std::string(about) + "unexpected type");
-  const absl::StatusOr<nanoseconds> duration = base::ParseGoDuration(*text);
-  if (!duration.ok()) entry.Error(std::string(about) + std::string(duration.status().message()));
+// A number of seconds or a duration in a string. As in the reference, a negative one is ignored.
+void ReadOcspSeconds(const Entry& entry, std::string_view about, nanoseconds& out) {
+  nanoseconds read{-1};
+  if (const int64_t* whole = entry.value.As<int64_t>()) {
+    read = DurationOf(static_cast<double>(*whole));
+  } else if (const double* seconds = entry.value.As<double>()) {
+    read = DurationOf(*seconds);
+  } else if (const std::string* text = entry.value.As<std::string>()) {
+    const absl::StatusOr<nanoseconds> duration = base::ParseGoDuration(*text);
+    if (!duration.ok()) entry.Error(std::string(about) + std::string(duration.status().message()));
+    read = std::min(duration.value_or(read), DurationOf(1e18));
+  } else {
+    entry.Error(std::string(about) + "unexpected type");
+  }
+  if (read.count() >= 0) out = read;
 }
 
 constexpr std::string_view kPeerConversion = "error parsing tls peer config, conversion error: ";
@@ -45,34 +53,45 @@ void ReadClockSkew(const Entry& entry, StaplingOptions& stapling) {
 
 }  // namespace
 
-bool CheckOcspPeer(const Entry& entry) {
-  if (entry.value.As<bool>() != nullptr) return true;
+void ReadOcspPeer(const Entry& entry, Tls& tls) {
+  OcspPeerOptions& peer = tls.ocsp_peer;
+  if (const bool* on = entry.value.As<bool>()) {
+    peer.verify = *on;
+    return;
+  }
   const Map* map = entry.value.map();
   if (map == nullptr) {
-    entry.Error("error parsing ocsp peer config: unsupported type map[string]interface {}");
-    return false;
+    return entry.Error("error parsing ocsp peer config: unsupported type map[string]interface {}");
   }
   for (const Map::Entry& pair : map->entries()) {
     const Entry one{pair.key, pair.value, entry.reading};
     const std::string key = LowerCase(pair.key);
-    if (key == "verify" || key == "warn_only" || key == "unknown_is_good" ||
-        key == "allow_when_ca_unreachable") {
-      if (pair.value.As<bool>() == nullptr) UnknownPeerField(one);
+    bool* const on = key == "verify"                      ? &peer.verify
+                     : key == "warn_only"                 ? &peer.warn_only
+                     : key == "unknown_is_good"           ? &peer.unknown_is_good
+                     : key == "allow_when_ca_unreachable" ? &peer.allow_when_unreachable
+                                                          : nullptr;
+    if (on != nullptr && pair.value.As<bool>() != nullptr) {
+      *on = *pair.value.As<bool>();
     } else if (key == "allowed_clockskew") {
       // The reference hides what is wrong with a text here, and only here.
       const std::string* text = pair.value.As<std::string>();
       if (text != nullptr && !base::ParseGoDuration(*text).ok()) {
         one.Error(std::string(kPeerConversion) + "unexpected type");
       } else {
-        CheckOcspSeconds(one, kPeerConversion);
+        ReadOcspSeconds(one, kPeerConversion, peer.allowed_clock_skew);
       }
-    } else if (key == "ca_timeout" || key == "cache_ttl_when_next_update_unset") {
-      CheckOcspSeconds(one, kPeerConversion);
+    } else if (key == "ca_timeout") {
+      ReadOcspSeconds(one, kPeerConversion, peer.timeout);
+      if (peer.timeout.count() == 0) peer.timeout = OcspPeerOptions().timeout;
+    } else if (key == "cache_ttl_when_next_update_unset") {
+      ReadOcspSeconds(one, kPeerConversion, peer.default_lifetime);
     } else {
       UnknownPeerField(one);
     }
   }
-  return true;
+  if (map->Find("verify") == nullptr && !peer.verify)
+    entry.Ignored("has no effect without verify: true");
 }
 
 void ReadOcsp(const Entry& entry, Config& config) {
@@ -110,9 +129,13 @@ void ReadOcsp(const Entry& entry, Config& config) {
   }
 }
 
-void ReadOcspCache(const Entry& entry, Config&) {
+void ReadOcspCache(const Entry& entry, Config& config) {
   const std::string about = "error parsing OCSP peer cache config, ";
-  if (entry.value.As<bool>() != nullptr) return;
+  OcspCacheOptions& cache = config.options.ocsp_cache;
+  if (const bool* on = entry.value.As<bool>()) {
+    cache.enabled = *on;
+    return;
+  }
   const Map* map = entry.value.map();
   if (map == nullptr) {
     return entry.Error("error parsing tags: unsupported type " + TypeOf(entry));
@@ -121,14 +144,17 @@ void ReadOcspCache(const Entry& entry, Config&) {
     const Entry one{pair.key, pair.value, entry.reading};
     const std::string key = LowerCase(pair.key);
     const std::string* text = pair.value.As<std::string>();
-    const bool is_bool = pair.value.As<bool>() != nullptr;
-    if (key == "save_interval") {
-      CheckOcspSeconds(one, about + "conversion error: ");
+    if (key == "save_interval" || (key == "local_store" && text != nullptr)) {
+      nanoseconds unused{0};
+      if (key == "save_interval") ReadOcspSeconds(one, about + "conversion error: ", unused);
+      config.ocsp_store_needs.push_back({pair.value.where, pair.key, "an OCSP cache on disk"});
     } else if (key == "type" && text != nullptr) {
       const std::string lower = LowerCase(*text);
       if (lower != "none" && lower != "local") one.Error(about + "unknown type [" + *text + "]");
-    } else if (!((key == "local_store" && text != nullptr) ||
-                 (key == "preserve_revoked" && is_bool))) {
+      cache.enabled = lower == "local";
+    } else if (key == "preserve_revoked" && pair.value.As<bool>() != nullptr) {
+      cache.preserve_revoked = *pair.value.As<bool>();
+    } else {
       one.Error(about + "unknown field [" + GoQuote(pair.key) + "]");
     }
   }

@@ -214,6 +214,42 @@ std::string CheckCertificateLogins(const Options& options) {
   return {};
 }
 
+// The enabled blocks with `ocsp_peer`, of those whose connections are checked.
+std::vector<const TlsOptions*> OcspPeerBlocks(const Options& options) {
+  std::vector<const TlsOptions*> blocks;
+  const auto add = [&blocks](const TlsOptions& tls, int port = -1) {
+    if (port != 0 && tls.enabled && tls.ocsp_peer.verify) blocks.push_back(&tls);
+  };
+  add(options.tls);
+  add(options.websocket.tls, options.websocket.port);
+  add(options.mqtt.tls, options.mqtt.port);
+  add(options.leafnodes.tls, options.leafnodes.port);
+  add(options.cluster.tls, options.cluster.port);
+  add(options.gateway.tls, options.gateway.port);
+  for (const LeafRemoteOptions& remote : options.leafnodes.remotes) add(remote.tls);
+  for (const RemoteGatewayOptions& remote : options.gateway.remotes) add(remote.tls);
+  return blocks;
+}
+
+// Without a verified chain there is nothing to ask about, and every peer would be rejected.
+std::string CheckOcspPeers(const Options& options) {
+  for (const TlsOptions* tls : OcspPeerBlocks(options)) {
+    const bool only_accepts = tls == &options.tls || tls == &options.websocket.tls ||
+                              tls == &options.mqtt.tls || tls == &options.leafnodes.tls;
+    if (only_accepts && !tls->verify) {
+      return "OCSP peer verification for client connections requires TLS verify (mTLS) to be "
+             "enabled";
+    }
+    if (!only_accepts && tls->insecure) return "ocsp_peer cannot be combined with insecure";
+    if (tls->ocsp_peer.timeout.count() <= 0) return "ocsp_peer needs a timeout greater than 0";
+  }
+  const ResolverOptions& resolver = options.resolver;
+  if (resolver.kind == ResolverOptions::Kind::kUrl && resolver.tls.ocsp_peer.verify) {
+    return "ocsp_peer is not supported in resolver_tls";
+  }
+  return {};
+}
+
 // Source: reference validateCluster.
 std::string CheckCluster(const ClusterOptions& cluster) {
   if (cluster.name.find(' ') != std::string::npos) return "cluster name cannot contain spaces";
@@ -264,7 +300,7 @@ std::string Validate(const Config& config, const Options* running) {
         CheckAdvertised("Gateway.Advertise", options.gateway.advertise),
         CheckAdvertised("Websocket.Advertise", options.websocket.advertise),
         CheckAdvertised("LeafNode.Advertise", options.leafnodes.advertise),
-        CheckCertificateLogins(options)}) {
+        CheckCertificateLogins(options), CheckOcspPeers(options)}) {
     if (!wrong.empty()) return wrong;
   }
   const int64_t now = base::UnixNanoseconds() / 1'000'000'000;
@@ -289,6 +325,8 @@ std::string CheckMonitor(const Options& options) {
   }
   return options.tls.enabled ? "" : "TLS cert and key required for HTTPS";
 }
+
+bool UsesOcspPeer(const Options& options) { return !OcspPeerBlocks(options).empty(); }
 
 bool HasPlaintextPasswords(const AccessOptions& access) {
   if (!access.password.empty() && !auth::IsBcrypt(access.password)) return true;

@@ -23,6 +23,9 @@ inline bool IsPayloadDiscouraged(const Options& options) {
   return options.max_payload_bytes > int64_t{8} << 20;
 }
 
+/// Whether any `tls` block that is in use has `ocsp_peer`.
+bool UsesOcspPeer(const Options& options);
+
 /// The log line if HasPlaintextPasswords().
 inline constexpr std::string_view kPlaintextPasswords =
     "Plaintext passwords detected, use nkeys or bcrypt";

@@ -1,9 +1,14 @@
 // The slow parts of TLS handshakes.
 #pragma once
 
+#include <cstddef>
+#include <deque>
+#include <map>
 #include <memory>
+#include <string>
 
 #include "base/heap_trim.h"
+#include "base/log.h"
 #include "control/worker.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
@@ -13,15 +18,22 @@ namespace martlet::control {
 
 /// Runs tasks offloaded by connection layers on its own threads, and returns each to the shard
 /// that it came from. A signature can take milliseconds, and thousands of clients may reconnect at
-/// once.
+/// once. Tasks that wait for another machine (an OCSP responder) have other threads, and each
+/// machine gets only some of those, so that a silent one delays nobody who does not need it.
 ///
-/// Ownership:  borrows the control shard's loop and outbox.
+/// Ownership:  borrows the control shard's loop, outbox and log.
+/// Bound:      kQueuedMax tasks for each machine wait for a thread; more go back without a run.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed(). The destructor waits for the tasks that have begun,
-///             because they use OpenSSL, which exit() may tear down.
+///             because they use OpenSSL, which exit() may tear down, but not for another
+///             machine.
 class LayerTasks {
  public:
-  LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox);
+  static constexpr size_t kWaitingThreadsMax = 64;
+  static constexpr size_t kThreadsPerMachine = 16;
+  static constexpr size_t kQueuedMax = 8192;
+
+  LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox, base::Log& log);
 
   /// Takes ownership of the task in the record.
   void Run(const shard::LayerTaskRecord& record);
@@ -31,22 +43,34 @@ class LayerTasks {
   bool is_trimming() const { return worker_.has_tasks_due(); }
   /// From now on nothing is handed back.
   void Close();
-  bool closed() const { return closing_ && !ready_.in_flight(); }
+  bool closed() const { return closing_ && !ready_.in_flight() && !waited_.in_flight(); }
 
  private:
   struct Job {
     shard::LayerTaskRecord record;
     std::shared_ptr<transport::Layer::Task> task;
+    std::string awaited = {};  // as the task said before it ran
+  };
+  struct Machine {
+    size_t running = 0;
+    std::deque<Job> queued;
   };
 
   static Job Work(const Job& job);
   void OnReady(const io::Completion& done);
+  void OnWaited(const io::Completion& done);
+  void StartQueued(const std::string& awaited);
+  void HandBack(const Job& job);
 
   io::Loop& loop_;
   delivery::ShardOutbox& outbox_;
+  base::Log& log_;
   Worker<Job, Job> worker_;
+  Worker<Job, Job> waiter_;
+  std::map<std::string, Machine> machines_;  // those that are awaited
   bool closing_ = false;
   io::Operation ready_ = io::Operation::Bind<&LayerTasks::OnReady>(this);
+  io::Operation waited_ = io::Operation::Bind<&LayerTasks::OnWaited>(this);
 };
 
 }  // namespace martlet::control

@@ -358,6 +358,10 @@ void Server::LogBanner() const {
              start_.digest.c_str());
   }
   control::LogOperators(options_, *log_);
+  if (config::UsesOcspPeer(options_)) {
+    LOG_INFO(*log_, "OCSP peer cache online, type [%s]",
+             options_.ocsp_cache.enabled ? "local" : "none");
+  }
   if (config::IsPayloadDiscouraged(options_)) {
     log_->Write(base::LogLevel::kWarning, config::kDiscouragedPayload);
   }

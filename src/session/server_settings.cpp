@@ -12,6 +12,7 @@
 #include "delivery/accounts.h"
 #include "session/listener_table.h"
 #include "session/vocabulary.h"
+#include "transport/ocsp_cache.h"
 #include "transport/stapling.h"
 
 namespace martlet::session {
@@ -92,21 +93,45 @@ Listeners WithOwnLeafUrl(Listeners listeners, const Options& options) {
 
 using Secrets = transport::TlsContext::Secrets;
 
-// Remotes with the same settings share a context: the system's authorities take long to read.
-absl::StatusOr<TlsPointer> ContextForDialing(TlsOptions options, Secrets secrets,
-                                             std::vector<TlsPointer>& made) {
-  options.verify = !options.insecure;  // so that a missing ca_file means those authorities
-  for (const TlsPointer& context : made) {
-    if (context->options() == options) return context;
+// Creates the contexts of one start or reload.
+class ContextMaker {
+ public:
+  ContextMaker(const Options& options, std::shared_ptr<transport::OcspCache> cache_before)
+      : secrets_(options.upgrade_keeps_tls ? Secrets::kCaptured : Secrets::kNotCaptured) {
+    const OcspCacheOptions& wanted = options.ocsp_cache;
+    if (!wanted.enabled) return;
+    const bool stays = cache_before && cache_before->preserves_revoked() == wanted.preserve_revoked;
+    ocsp_cache_ = stays ? std::move(cache_before)
+                        : std::make_shared<transport::OcspCache>(wanted.preserve_revoked);
   }
-  absl::StatusOr<TlsPointer> context = transport::TlsContext::Create(options, secrets);
-  if (context.ok()) made.push_back(*context);
-  return context;
-}
 
-absl::Status ReadRemoteCertificates(const LeafOptions& leaves, Secrets secrets,
+  absl::StatusOr<TlsPointer> Make(TlsOptions options) const {
+    // A silent responder must not use up the time of the handshake before its own.
+    if (options.ocsp_peer.verify) options.timeout += options.ocsp_peer.timeout;
+    return transport::TlsContext::Create(options, secrets_, ocsp_cache_);
+  }
+
+  // Remotes with the same settings share a context: the system's authorities take long to read.
+  absl::StatusOr<TlsPointer> ForDialing(TlsOptions options) {
+    options.verify = !options.insecure;  // so that a missing ca_file means those authorities
+    for (const auto& [its_options, context] : for_dialing_) {
+      if (its_options == options) return context;
+    }
+    absl::StatusOr<TlsPointer> context = Make(options);
+    if (context.ok()) for_dialing_.emplace_back(std::move(options), *context);
+    return context;
+  }
+
+  const std::shared_ptr<transport::OcspCache>& ocsp_cache() const { return ocsp_cache_; }
+
+ private:
+  const Secrets secrets_;
+  std::shared_ptr<transport::OcspCache> ocsp_cache_;
+  std::vector<std::pair<TlsOptions, TlsPointer>> for_dialing_;
+};
+
+absl::Status ReadRemoteCertificates(const LeafOptions& leaves, ContextMaker& maker,
                                     std::vector<RemoteTls>& read) {
-  std::vector<TlsPointer> made;
   for (const LeafRemoteOptions& remote : leaves.remotes) {
     const auto refuse = [&](std::string_view whose, const absl::Status& status) {
       return absl::InvalidArgumentError("TLS of " + std::string(whose) + "leafnode remote " +
@@ -116,21 +141,19 @@ absl::Status ReadRemoteCertificates(const LeafOptions& leaves, Secrets secrets,
     TlsOptions tls = remote.tls;
     // The reference applies the pins of the leaf port to hubs, too.
     if (tls.pinned_certs.empty()) tls.pinned_certs = leaves.tls.pinned_certs;
-    const absl::StatusOr<TlsPointer> hub = ContextForDialing(std::move(tls), secrets, made);
+    const absl::StatusOr<TlsPointer> hub = maker.ForDialing(std::move(tls));
     if (!hub.ok()) return refuse({}, hub.status());
     const std::optional<base::Url> url = base::ParseUrl(remote.proxy.url);
     const absl::StatusOr<TlsPointer> proxy =
-        url && url->scheme == "https" ? ContextForDialing(remote.proxy.tls, secrets, made)
-                                      : TlsPointer();
+        url && url->scheme == "https" ? maker.ForDialing(remote.proxy.tls) : TlsPointer();
     if (!proxy.ok()) return refuse("the proxy of ", proxy.status());
     read.push_back({*hub, *proxy});
   }
   return absl::OkStatus();
 }
 
-absl::Status ReadGatewayCertificates(const GatewayOptions& gateway, Secrets secrets,
+absl::Status ReadGatewayCertificates(const GatewayOptions& gateway, ContextMaker& maker,
                                      const TlsPointer& of_block, std::vector<TlsPointer>& read) {
-  std::vector<TlsPointer> made;
   for (const RemoteGatewayOptions& remote : gateway.remotes) {
     if (!remote.tls.enabled) {
       read.push_back(of_block);
@@ -139,7 +162,7 @@ absl::Status ReadGatewayCertificates(const GatewayOptions& gateway, Secrets secr
     TlsOptions tls = remote.tls;
     // As in the reference, the pins of the block apply to every link.
     if (tls.pinned_certs.empty()) tls.pinned_certs = gateway.tls.pinned_certs;
-    const absl::StatusOr<TlsPointer> own = ContextForDialing(std::move(tls), secrets, made);
+    const absl::StatusOr<TlsPointer> own = maker.ForDialing(std::move(tls));
     if (!own.ok()) {
       return absl::InvalidArgumentError("TLS of gateway " + base::GoQuote(remote.name) + ": " +
                                         std::string(own.status().message()));
@@ -175,7 +198,8 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
   monitor.verify = false;
   monitor.verify_optional = false;
   monitor.pinned_certs.clear();
-  const Secrets secrets = options.upgrade_keeps_tls ? Secrets::kCaptured : Secrets::kNotCaptured;
+  monitor.ocsp_peer = {};
+  ContextMaker maker(options, listeners.ocsp_cache);
   TlsPointer read[7];
   const TlsOptions* const wanted[7] = {
       &options.tls,           &options.websocket.tls, &options.cluster.tls, &monitor,
@@ -185,8 +209,8 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
       nullptr,        &listeners.mqtt_tls,      nullptr};
   for (size_t i = 0; i < std::size(wanted); ++i) {
     if (!wanted[i]->enabled) continue;
-    auto context = transport::TlsContext::Create(
-        *wanted[i], wanted[i] == &monitor ? Secrets::kNotCaptured : secrets);
+    auto context =
+        wanted[i] == &monitor ? transport::TlsContext::Create(monitor) : maker.Make(*wanted[i]);
     if (!context.ok()) return context.status();
     // Other servers do not ask for it.
     if (before[i] != nullptr && fetches) {
@@ -196,13 +220,13 @@ absl::Status ReadCertificates(const Options& options, Listeners& listeners, bool
     read[i] = *std::move(context);
   }
   std::vector<RemoteTls> remotes;
-  if (absl::Status status = ReadRemoteCertificates(options.leafnodes, secrets, remotes);
-      !status.ok())
+  if (absl::Status status = ReadRemoteCertificates(options.leafnodes, maker, remotes); !status.ok())
     return status;
   std::vector<TlsPointer> gateways;
-  if (absl::Status status = ReadGatewayCertificates(options.gateway, secrets, read[6], gateways);
+  if (absl::Status status = ReadGatewayCertificates(options.gateway, maker, read[6], gateways);
       !status.ok())
     return status;
+  listeners.ocsp_cache = maker.ocsp_cache();
   listeners.gateway_tls = std::move(read[6]);
   listeners.remote_gateway_tls = std::move(gateways);
   listeners.tls = std::move(read[0]);

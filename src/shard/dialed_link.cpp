@@ -80,7 +80,8 @@ void DialedLink::BeginTls() {
   std::vector<std::string> hosts = solicitation().tls_hosts;
   if (hosts.empty()) hosts.push_back(solicitation().url.hostname());
   transport::TlsHost& host = *this;
-  Begin(Step::kTls, solicitation().options->tls.timeout,
+  const TlsOptions& tls = solicitation().options->tls;
+  Begin(Step::kTls, tls.ocsp_peer.verify ? tls.timeout + tls.ocsp_peer.timeout : tls.timeout,
         std::make_unique<transport::TlsLayer>(tls_.hub, std::move(hosts), host));
 }
 

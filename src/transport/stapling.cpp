@@ -1,6 +1,5 @@
 #include "transport/stapling.h"
 
-#include <algorithm>
 #include <chrono>
 #include <ctime>
 #include <memory>
@@ -8,25 +7,16 @@
 #include <vector>
 
 #include <openssl/err.h>
-#include <openssl/ocsp.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include "base/go_text.h"
 #include "transport/ocsp_http.h"
+#include "transport/ocsp_messages.h"
 #include "transport/tls_context_state.h"
 
 namespace martlet::transport {
 namespace {
-
-struct FreeOcsp {
-  void operator()(OCSP_REQUEST* request) const { ::OCSP_REQUEST_free(request); }
-  void operator()(OCSP_RESPONSE* response) const { ::OCSP_RESPONSE_free(response); }
-  void operator()(OCSP_BASICRESP* response) const { ::OCSP_BASICRESP_free(response); }
-  void operator()(OCSP_CERTID* id) const { ::OCSP_CERTID_free(id); }
-};
-template <class Object>
-using OcspPtr = std::unique_ptr<Object, FreeOcsp>;
 
 // TLS feature 5 is the request for a status.
 bool DemandsStaple(const X509* certificate) {
@@ -69,67 +59,29 @@ OpensslPtr<X509> FindIssuer(const TlsContext::State& state) {
   return IssuerAmong(named.get(), certificate);
 }
 
-std::vector<std::string> Responders(X509* certificate, const StaplingOptions& options) {
-  if (!options.responder.empty()) return {options.responder};
-  std::vector<std::string> urls;
-  STACK_OF(OPENSSL_STRING)* const named = ::X509_get1_ocsp(certificate);
-  const int count = std::max(sk_OPENSSL_STRING_num(named), 0);  // below 0: there are none
-  urls.reserve(static_cast<size_t>(count));
-  for (int i = 0; i < count; ++i) {
-    urls.emplace_back(sk_OPENSSL_STRING_value(named, i));
-  }
-  ::X509_email_free(named);
-  return urls;
+std::string OcspTimeText(int64_t seconds) {
+  const time_t at = seconds;
+  tm parts = {};
+  ::gmtime_r(&at, &parts);
+  char text[32];
+  return {text, ::strftime(text, sizeof text, "%Y%m%d%H%M%SZ", &parts)};
 }
 
-std::string EncodeRequest(const OCSP_REQUEST* request) {
-  unsigned char* bytes = nullptr;
-  const int size = ::i2d_OCSP_REQUEST(request, &bytes);
-  std::string der(bytes, bytes + std::max(size, 0));
-  ::OPENSSL_free(bytes);
-  return der;
-}
-
-Stapling::Answer Judge(const std::string& bytes, OCSP_CERTID* id, X509* issuer,
-                       std::chrono::nanoseconds skew) {
+Stapling::Answer Judge(const absl::StatusOr<OcspStatus>& status, std::chrono::nanoseconds skew) {
   const auto wrong = [](const std::string& why) {
     return Stapling::Answer{.status = absl::UnavailableError(why), .verdict = {}};
   };
-  const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
-  const OcspPtr<OCSP_RESPONSE> response(
-      ::d2i_OCSP_RESPONSE(nullptr, &at, static_cast<long>(bytes.size())));
-  if (response == nullptr) return wrong("no OCSP response");
-  if (::OCSP_response_status(response.get()) != OCSP_RESPONSE_STATUS_SUCCESSFUL) {
-    return wrong("ocsp: error from server");
-  }
-  const OcspPtr<OCSP_BASICRESP> basic(::OCSP_response_get1_basic(response.get()));
-  const OpensslPtr<X509_STORE> trusted(::X509_STORE_new());
-  const OpensslPtr<CertificateStack> signers(sk_X509_new_null());
-  ::X509_STORE_add_cert(trusted.get(), issuer);
-  ::X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
-  ::X509_add_cert(signers.get(), issuer, X509_ADD_FLAG_UP_REF);
-  if (basic == nullptr || ::OCSP_basic_verify(basic.get(), signers.get(), trusted.get(), 0) != 1) {
-    return wrong("bad OCSP signature");
-  }
-  int status = V_OCSP_CERTSTATUS_UNKNOWN;
-  ASN1_GENERALIZEDTIME* since = nullptr;
-  ASN1_GENERALIZEDTIME* next = nullptr;
-  if (::OCSP_resp_find_status(basic.get(), id, &status, nullptr, nullptr, &since, &next) != 1) {
-    return wrong("no response for the certificate");
-  }
-  // OCSP_check_validity would allow the skew for an expired response as well.
+  if (!status.ok()) return {.status = status.status(), .verdict = {}};
+  // The skew is not allowed for an expired response, which clients would refuse.
   const int64_t now = ::time(nullptr);
-  if (next != nullptr && SecondsOf(next) < now) {
-    return wrong("invalid ocsp NextUpdate, is past time: " + std::string(BytesOf(next)));
+  if (status->next_update != 0 && status->next_update < now) {
+    return wrong("invalid ocsp NextUpdate, is past time: " + OcspTimeText(status->next_update));
   }
-  if (SecondsOf(since) - now > std::chrono::ceil<std::chrono::seconds>(skew).count()) {
-    return wrong("invalid ocsp ThisUpdate, is future time: " + std::string(BytesOf(since)) +
+  if (status->this_update - now > std::chrono::ceil<std::chrono::seconds>(skew).count()) {
+    return wrong("invalid ocsp ThisUpdate, is future time: " + OcspTimeText(status->this_update) +
                  " (allowed clock skew " + base::GoDuration(skew) + ")");
   }
-  const char* const verdict = status == V_OCSP_CERTSTATUS_GOOD      ? "good"
-                              : status == V_OCSP_CERTSTATUS_REVOKED ? "revoked"
-                                                                    : "unknown";
-  return {.status = {}, .verdict = verdict, .next_update = SecondsOf(next)};
+  return {.status = {}, .verdict = status->name(), .next_update = status->next_update};
 }
 
 }  // namespace
@@ -166,18 +118,16 @@ Stapling::Answer Stapling::Fetch(const TlsContext& context, const StaplingOption
   X509* const certificate = context.state().first_certificate();
   const OpensslPtr<X509> issuer = FindIssuer(context.state());
   if (issuer == nullptr) return wrong("no issuers found");
-  const std::vector<std::string> responders = Responders(certificate, options);
+  const std::vector<std::string> responders =
+      options.responder.empty() ? OcspResponders(certificate) : std::vector{options.responder};
   if (responders.empty()) return wrong("no available ocsp servers");
-  const OcspPtr<OCSP_CERTID> id(::OCSP_cert_to_id(nullptr, certificate, issuer.get()));
-  const OcspPtr<OCSP_REQUEST> request(::OCSP_REQUEST_new());
-  if (id == nullptr || request == nullptr ||
-      ::OCSP_request_add0_id(request.get(), ::OCSP_CERTID_dup(id.get())) == nullptr) {
-    return wrong("out of memory");
-  }
+  const std::string request = MakeOcspRequest(certificate, issuer.get());
+  if (request.empty()) return wrong("out of memory");
   std::string error;
   for (const std::string& url : responders) {
-    std::string bytes = SendOcspRequest(url, EncodeRequest(request.get()));
-    Answer answer = Judge(bytes, id.get(), issuer.get(), options.allowed_clock_skew);
+    std::string bytes = SendOcspRequest(url, request);
+    Answer answer =
+        Judge(ReadOcspResponse(bytes, certificate, issuer.get()), options.allowed_clock_skew);
     ::ERR_clear_error();
     if (answer.status.ok()) {
       Show(context, std::move(bytes), answer.next_update);

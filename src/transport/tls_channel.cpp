@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "transport/certificate.h"
+#include "transport/ocsp_peer_check.h"
 #include "transport/tls_capture.h"
 #include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
@@ -258,6 +259,13 @@ TlsState TlsChannel::TakeState() {
 }
 
 bool TlsChannel::is_open() const { return state_->is_open; }
+
+std::unique_ptr<OcspPeerCheck> TlsChannel::NewOcspCheck() const {
+  const TlsContext::State& context = context_->state();
+  if (!context.options.ocsp_peer.verify) return nullptr;
+  return std::make_unique<OcspPeerCheck>(context.options.ocsp_peer, context.ocsp_cache,
+                                         ::SSL_get0_verified_chain(state_->ssl.get()));
+}
 
 proto::TlsFacts TlsChannel::Facts() const {
   const SSL* const ssl = state_->ssl.get();

@@ -142,19 +142,23 @@ bool HasExpiredChain(SSL_SESSION* session) {
 // A resumed session skips VerifyPeer. Only the time can have changed since: each context has its
 // own ticket keys, so a ticket is of no use on another port or after a reload.
 SSL_TICKET_RETURN CheckTicket(SSL*, SSL_SESSION* session, const unsigned char*, size_t,
-                              SSL_TICKET_STATUS status, void*) {
+                              SSL_TICKET_STATUS status, void* argument) {
+  // A certificate may have been revoked since, and the ticket lacks the chain to ask about.
+  if (static_cast<const TlsContext::State*>(argument)->options.ocsp_peer.verify) {
+    return SSL_TICKET_RETURN_IGNORE;
+  }
   const bool decrypted = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
   if (!decrypted || HasExpiredChain(session)) return SSL_TICKET_RETURN_IGNORE_RENEW;
   return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
-void SetUpResumption(SSL_CTX* context) {
+void SetUpResumption(SSL_CTX* context, TlsContext::State& state) {
   constexpr std::string_view kSessions = "martlet";
   ::SSL_CTX_set_session_id_context(context,
                                    reinterpret_cast<const unsigned char*>(kSessions.data()),
                                    static_cast<unsigned>(kSessions.size()));
   ::SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);  // it would bypass CheckTicket
-  ::SSL_CTX_set_session_ticket_cb(context, nullptr, CheckTicket, nullptr);
+  ::SSL_CTX_set_session_ticket_cb(context, nullptr, CheckTicket, &state);
 }
 
 }  // namespace
@@ -209,7 +213,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(
   ::SSL_CTX_set_cert_verify_callback(context, VerifyPeer, nullptr);
   SSL_CTX_set_tlsext_status_cb(context, PresentStaple);
   SSL_CTX_set_tlsext_status_arg(context, state.get());
-  SetUpResumption(context);
+  SetUpResumption(context, *state);
   if (secrets == Secrets::kCaptured) TlsCapture::Enable(context);
   ::ERR_clear_error();
   return std::shared_ptr<const TlsContext>(new TlsContext(std::move(state)));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "transport/ocsp_peer_check.h"
 #include "transport/tls_record_layer.h"
 
 namespace martlet::transport {
@@ -22,19 +23,20 @@ Layer::End EndAfterHandshake(const TlsChannel::End& end) {
 
 }  // namespace
 
-// A part of the handshake: what the other side has sent, and the answer.
-class TlsLayer::Step final : public Layer::Task {
+// A part of the handshake: what the other side has sent, and the answer. The last one is run again
+// for each OCSP responder that must be asked.
+class TlsLayer::Step final : public Layer::Task, public std::enable_shared_from_this<Step> {
  public:
   Step(std::shared_ptr<TlsChannel> channel, std::string input)
       : channel_(std::move(channel)), input_(std::move(input)) {}
 
   void Run() override {
-    const auto append = [this](std::string_view bytes) { wire += bytes; };
-    if (input_.empty()) return channel_->Begin(append);
-    end = channel_->Read(
-        input_, [this](std::string_view bytes) { plain += bytes; }, append);
-    is_open = channel_->is_open();
-    if (is_open) facts = channel_->Facts();
+    has_run = true;
+    ocsp == nullptr ? Shake() : ocsp->Ask();
+    if (ocsp != nullptr) notices = ocsp->TakeNotices();
+  }
+  std::string_view awaited() const override {
+    return ocsp == nullptr ? std::string_view() : ocsp->responder();
   }
 
   std::string plain;  // came with the end of the handshake
@@ -42,8 +44,21 @@ class TlsLayer::Step final : public Layer::Task {
   std::optional<TlsChannel::End> end;
   bool is_open = false;
   proto::TlsFacts facts;
+  std::unique_ptr<OcspPeerCheck> ocsp;  // null: none
+  bool has_run = false;
 
  private:
+  void Shake() {
+    const auto append = [this](std::string_view bytes) { wire += bytes; };
+    if (input_.empty()) return channel_->Begin(append);
+    end = channel_->Read(
+        input_, [this](std::string_view bytes) { plain += bytes; }, append);
+    is_open = channel_->is_open();
+    if (!is_open) return;
+    facts = channel_->Facts();
+    ocsp = channel_->NewOcspCheck();
+  }
+
   const std::shared_ptr<TlsChannel> channel_;
   const std::string input_;  // empty: this side begins
 };
@@ -115,6 +130,15 @@ void TlsLayer::NextStep() {
 
 std::optional<Layer::End> TlsLayer::Finish(Task& task, Sink plain, Sink wire) {
   auto& step = static_cast<Step&>(task);
+  // Until the verdict, the peer gets no end of the handshake, and the session none of its input.
+  if (!step.awaited().empty()) {
+    if (!std::exchange(step.has_run, false)) return Failed("too many handshakes wait for OCSP");
+    task_ = step.shared_from_this();
+    return std::nullopt;
+  }
+  if (step.ocsp != nullptr && !step.ocsp->admits()) {
+    return Failed(hosts_.empty() ? "client not OCSP valid" : "server not OCSP valid");
+  }
   in_step_ = false;
   if (!step.wire.empty()) wire(step.wire);
   if (!step.is_open) {

@@ -158,8 +158,20 @@ TEST(ReadConfig, NamesWhatIsNotThereYet) {
   EXPECT_EQ(features("cluster { port: 6222 }\n"), "");
   EXPECT_EQ(features("cluster { port: 6222, tls { cert_file: cert.pem, key_file: key.pem } }\n"),
             "");
-  EXPECT_EQ(features("cluster { port: 6222, tls { verify_and_map: true } }\n"),
-            "cluster:authorization of servers by their certificates ");
+  EXPECT_EQ(features("cluster { port: 6222, tls { verify_and_map: true } }\n"), "");
+  EXPECT_EQ(features("ocsp_cache { local_store: a }\n"), "");
+  EXPECT_EQ(features("ocsp_cache { local_store: a }\ntls { verify: true, ocsp_peer: true }\n"),
+            "local_store:an OCSP cache on disk ");
+}
+
+TEST(ReadConfig, OcspPeerIsRefusedWhereItCannotCheck) {
+  const auto fault = [](const std::string& text) { return Validate(ReadText(text).config); };
+  EXPECT_EQ(fault("tls { verify: true, ocsp_peer: true }"), "");
+  EXPECT_NE(fault("tls { verify: optional, ocsp_peer: true }").find("mTLS"), std::string::npos);
+  EXPECT_EQ(fault("cluster { port: 1, tls { insecure: true, ocsp_peer: true } }"),
+            "ocsp_peer cannot be combined with insecure");
+  EXPECT_EQ(fault("resolver: \"URL(https://a/)\"\nresolver_tls { ocsp_peer: true }"),
+            "ocsp_peer is not supported in resolver_tls");
 }
 
 // That is how a file looks whose users are commented out.
@@ -279,12 +291,11 @@ TEST(FinishGiven, TakesAnOperatorFromItsJwt) {
 
 TEST(ReadConfig, AllThatIsMissedIsNamedInOrder) {
   const std::string text =
-      "port: 4222\ntls { cert_file: cert.pem, key_file: key.pem, ocsp_peer: true }\n"
-      "jetstream {\n  max_file: 1G\n}\nleafnodes { port: 7422, tls { ocsp_peer: true } }\n"
+      "port: 4222\ndebug: true\n"
+      "jetstream {\n  max_file: 1G\n  tpm {}\n}\n"
       "prof_port: 1\n";
   EXPECT_EQ(MissingFeatures(ReadText(text).config),
-            "main.conf:2:47: \"ocsp_peer\" asks for OCSP: not supported yet\n"
-            "main.conf:6:31: \"ocsp_peer\" asks for OCSP: not supported yet\n"
+            "main.conf:5:3: \"tpm\" asks for encryption keys in a TPM: not supported yet\n"
             "main.conf:7:1: \"prof_port\" asks for a profiling port: not supported yet\n");
   EXPECT_EQ(MissingFeatures(ReadText("jetstream: true\ncluster { port: 6222 }\n").config), "");
 }

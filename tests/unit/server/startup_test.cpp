@@ -52,9 +52,9 @@ TEST(Prepare, ChecksAFile) {
 }
 
 TEST(Prepare, NamesAllThatIsMissingAtOnce) {
-  const std::string file = "gateway { name: g, port: 1 }\nport: 1\nprof_port: 1\n";
+  const std::string file = "jetstream { tpm {} }\nport: 1\nprof_port: 1\n";
   const std::string missing =
-      "main.conf:1:0: \"gateway\" asks for gateways: not supported yet\n"
+      "main.conf:1:12: \"tpm\" asks for encryption keys in a TPM: not supported yet\n"
       "main.conf:3:1: \"prof_port\" asks for a profiling port: not supported yet\n"
       "flag -profile is not supported yet\n";
   const Arguments flags = {"-c", "main.conf", "-profile", "1"};

@@ -2,6 +2,7 @@
 test('transport', executable('transport_test',
   ['deflate_test.cpp',
    'dialing_test.cpp',
+   'ocsp_cache_test.cpp',
    'proxy_layer_test.cpp',
    'tls_layer_test.cpp',
    'tls_record_layer_test.cpp',
