@@ -88,7 +88,7 @@ def test_warnings_do_not(server):
 
 
 def test_nothing_less_than_asked_for(server_command):
-    for text, feature in (("gateway { name: a, port: 7222 }\n", "gateways"),
+    for text, feature in (("jetstream { tpm {} }\n", "encryption keys in a TPM"),
                           ("prof_port: 1\n", "a profiling port")):
         err = refused(server_command, text)
         assert feature in err and "not supported yet" in err and err.count("\n") == 1, err

@@ -142,6 +142,19 @@ https_port: 0
 INFRASTRUCTURE_AS_CODE = ('{"port":4222,"server_name":"a-1","jetstream":false,"log_file":"",'
                           '"max_pending":67108864,"system_account":"$SYS","accounts":{"$SYS":{}}}')
 
+SUPERCLUSTER = """
+jetstream { store_dir: "%(dir)s/js" }
+gateway {
+  name: "east"
+  listen: "127.0.0.1:-1"
+  authorization { user: gate, password: secret }
+  gateways: [
+    {name: "east", url: "nats://gate:secret@127.0.0.1:1"},
+    {name: "west", urls: ["nats://gate:secret@127.0.0.1:2"]},
+  ]
+}
+"""
+
 # Name: file, flags, environment.
 DEPLOYMENTS = {
     "helm-chart": (HELM_CHART, (), {"SERVER_NAME": "nats-0"}),
@@ -149,6 +162,7 @@ DEPLOYMENTS = {
     "operator-chart": (OPERATOR_CHART, (), {"POD_NAME": "nats-0", "CLUSTER_ADVERTISE": "nats-0.nats.default.svc"}),
     "docker-image": (DOCKER_IMAGE, ("--cluster_name", "other"), {}),
     "cloud-foundry": (CLOUD_FOUNDRY, (), {}),
+    "supercluster-without-routes": (SUPERCLUSTER, (), {}),
     "windows-editor": (WINDOWS_EDITOR, (), {}),
     "everything-off": (EVERYTHING_OFF, (), {}),
     "infrastructure-as-code": (INFRASTRUCTURE_AS_CODE, (), {}),
@@ -183,12 +197,20 @@ def refused(server_command, *flags):
 
 
 def test_all_that_is_missing_is_named_at_once(server_command):
-    path = harness.write_config("port: -1\ngateway { name: a, port: 7222 }\n\nmax_payload: 100\nprof_port: 1\n")
+    path = harness.write_config("port: -1\njetstream { tpm {} }\n\nmax_payload: 100\nprof_port: 1\n")
     lines = "".join(f"{path}:{place}: \"{key}\" asks for {feature}: not supported yet\n"
-                    for place, key, feature in (("2:1", "gateway", "gateways"), ("5:1", "prof_port", "a profiling port")))
+                    for place, key, feature in (("2:13", "tpm", "encryption keys in a TPM"), ("5:1", "prof_port", "a profiling port")))
     assert refused(server_command, "-c", path) == (1, "", "nats-server: " + lines)
     code, out, err = refused(server_command, "-t", "-c", path)
     assert (code, out) == (1, "") and err.endswith(lines)
+
+
+def test_jetstream_beside_gateways_is_explained(server, server_command, tmp_path):
+    line = 'not one for the supercluster: other clusters reach it with the domain "east"'
+    one = server(config=SUPERCLUSTER.replace("%(dir)s", str(tmp_path)))
+    assert one.log().count(line) == 1 and "secret" not in one.log()
+    code, _, err = refused(server_command, "-t", "-c", one.config_path)
+    assert code == 0 and line in err
 
 
 def test_a_mistyped_flag_is_no_success(server_command):

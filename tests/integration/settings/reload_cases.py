@@ -19,6 +19,7 @@ JETSTREAM = 'jetstream {store_dir: "{dir}"}'
 LONG_PUB = p.errors(f"PUB a 200\r\n{'x' * 200}\r\n")
 REMOTE_URL = '"nats-leaf://127.0.0.1:HELD_PORT"'
 REMOTE = f"{{url: {REMOTE_URL}}}"
+GATEWAY_URL = '"nats://127.0.0.1:HELD_PORT"'
 USER_SEED = "SUAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAEQ"
 BIG = 5 << 20
 OPERATOR, ACCOUNT = Key("operator"), Key("account")
@@ -35,7 +36,10 @@ BLOCKS = {
     "permissions": "authorization {users: [{user: a, password: pw, permissions {%s}}]}",
     "tls": "tls {timeout: 30\n%s}",
     "tls.insecure only": "cluster {name: c, listen: 127.0.0.1:-1, tls {%s}}",
+    "tls.verify_cert_and_check_known_urls only": "cluster {name: c, listen: 127.0.0.1:-1, tls {%s}}",
     "cluster": "cluster {name: c, host: 127.0.0.1, port: -1\n%s}",
+    "gateway": "gateway {name: g, host: 127.0.0.1, port: -1\n%s}",
+    "gateway.gateways": "gateway {name: g, listen: 127.0.0.1:-1, gateways: [{name: h, url: " + GATEWAY_URL + "\n%s}]}",
     "leafnodes": "leafnodes {host: 127.0.0.1, port: -1\n%s}",
     "leafnodes.authorization": "accounts: [A]\nleafnodes {host: 127.0.0.1, port: -1, authorization {%s}}",
     "leafnodes.remotes": "accounts: [A]\nleafnodes {remotes: [{url: " + REMOTE_URL + "\n%s}]}",
@@ -104,7 +108,7 @@ CASES = {
         "tls": (None, f"{{{CERT_A}}}", p.info("tls_required")),
         "allow_non_tls": (None, True, "AllowNonTLS"),
         "ocsp": (None, "{allowed_clockskew: 1}", p.published),
-        "ocsp_cache": True,
+        "ocsp_cache": (None, False, p.published),
         "http": (None, "127.0.0.2:-1", "HTTPHost"),
         "http_port": (None, 1, "HTTPPort"),
         "https": (None, 1, "HTTPSPort"),
@@ -130,7 +134,7 @@ CASES = {
         "reconnect_error_reports": (None, 5, p.published),
         "cluster": ("{listen: 127.0.0.1:-1}", "{listen: 127.0.0.1:-1, name: c}", p.info("cluster", "route")),
         "leafnodes": (None, f"{{remotes: [{REMOTE}]}}", p.varz("leaf", "remotes")),
-        "gateway": (None, "{name: g, port: -1}", '"gateway"'),
+        "gateway": (None, "{name: g, port: -1}", "Gateway: adding the block"),
         "websocket": (None, "{port: -1, no_tls: true}", "Websocket"),
         "mqtt": (None, "{port: -1}", "MQTT", JETSTREAM),
         "jetstream": (None, True, "JetStream"),
@@ -184,7 +188,7 @@ CASES = {
         "insecure": (None, True, p.published, CERT_A),
         "verify": (None, "optional", p.handshake(), CERT_A + ', ca_file: "PKI/b.pem"'),
         "verify_and_map": (None, True, "TLSMap", CERT_A),
-        "verify_cert_and_check_known_urls": (None, True, "verify_cert_and_check_known_urls", CERT_A),
+        "verify_cert_and_check_known_urls": (None, True, p.published, CERT_A),
         "timeout": (None, 5, p.varz("tls_timeout"), CERT_A),
         "handshake_first": (None, True, p.published, CERT_A),
         "min_version": (None, '"1.3"', p.handshake(), CERT_A),
@@ -194,7 +198,7 @@ CASES = {
         "curve_preferences": (None, "[CurveP384]", p.handshake(curve="prime256v1"), CERT_A),
         "pinned_certs": (None, f"[{'a' * 64}]", p.handshake(), CERT_A + ', verify: true, ca_file: "PKI/a.pem"'),
         "connection_rate_limit": (None, 5, "TLSRateLimit", CERT_A),
-        "ocsp_peer": (None, True, '"ocsp_peer"', CERT_A),
+        "ocsp_peer": (None, True, p.published, CERT_A + ", verify: true"),
         "cert_store": (None, "WindowsCurrentUser", "store", CERT_A),
         "cert_match": (None, "a", None, CERT_A),
         "cert_match_by": (None, "Subject", None, CERT_A),
@@ -222,6 +226,29 @@ CASES = {
         "write_deadline": (None, '"5s"', p.varz("cluster", "write_deadline")),
         "write_timeout": (None, "close", p.varz("cluster", "write_timeout")),
         "accept_after_mesh": (None, '"5s"', "AcceptAfterMesh"),
+    },
+    "gateway": {
+        "name": (None, "h", "Gateway name"),
+        "listen": (None, "127.0.0.2:-1", "Gateway host"),
+        "host": (None, "127.0.0.2", "Gateway host"),
+        "port": (None, 1, "Gateway port"),
+        "gateways": (None, f"[{{name: h, url: {GATEWAY_URL}}}]", p.published),
+        "authorization": (None, "{user: g, password: pw}", p.published),
+        "tls": (f'{{{CERT_A}, ca_file: "PKI/a.pem"}}', f'{{{CERT_B}, ca_file: "PKI/a.pem"}}', p.published),
+        "advertise": (None, "127.0.0.2:1", p.published),
+        "reject_unknown_cluster": (None, True, p.published),
+        "connect_retries": (None, 5, p.published),
+        "connect_backoff": (None, True, p.published),
+        "ping_interval": (None, '"5s"', p.published),
+        "ping_max": (None, 5, p.published),
+        "write_deadline": (None, '"5s"', p.published),
+        "write_timeout": (None, "close", p.published),
+    },
+    "gateway.gateways": {
+        "name": (None, "i", p.published),
+        "url": (None, '"nats://u:pw@127.0.0.1:HELD_PORT"', p.published),
+        "urls": (None, '["nats://localhost:HELD_PORT"]', p.published),
+        "tls": (None, f"{{{CERT_A}}}", p.published),
     },
     "leafnodes": {
         "listen": (None, "127.0.0.2:-1", '"Host"'),
