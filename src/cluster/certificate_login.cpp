@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/ascii.h"
+#include <absl/strings/ascii.h>
 
 namespace martlet::cluster {
 namespace {
@@ -29,7 +29,7 @@ bool DnsNameCovers(std::string_view name, std::string_view host) {
     name.remove_prefix(1);
     host.remove_prefix(std::min(host.find('.'), host.size()));
   }
-  return base::EqualNoCase(name, host);
+  return std::ranges::equal(name, host, {}, absl::ascii_tolower, absl::ascii_tolower);
 }
 
 }  // namespace
