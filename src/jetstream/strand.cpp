@@ -241,10 +241,15 @@ void Strand::Turn() {
   if (delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
   if (serves) followers_.Serve();
+  // What follows may wait for the disk. A survey that comes meanwhile needs the next turn.
+  const bool serves_survey = wants_first_time;
   if (stream != nullptr) stream->EndTurn();
   commits->EndTurn();
   outbox.Close();
-  if (std::exchange(wants_first_time, false)) engine.awaiting.WakeAll();
+  if (serves_survey) {
+    wants_first_time = false;
+    engine.awaiting.WakeAll();
+  }
   if (on_closed_) {
     tasks.clear();
     closed_ = true;

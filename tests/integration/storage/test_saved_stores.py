@@ -81,7 +81,7 @@ def check_contents(port, user, saved):
         for part, key in (("messages", "seq"), ("consumers", "name")):
             expect_same(*({one[key]: one for one in side[name][part]} for side in (contents, saved)), f"{name} {part}")
     for name in saved:
-        assert contents[name] == saved[name], name
+        expect_same(contents[name], saved[name], name)
 
 
 def check_deliveries(port, user, expected):

@@ -235,6 +235,24 @@ TEST_F(Pipeline, RequestsThatChangeNothingShareTheRoundTripsOfTheMetaLeader) {
   }
 }
 
+TEST_F(Pipeline, AListThatComesDuringACheckpointHasTheTimeOfTheFirstMessage) {
+  const auto first_time = [](const Reply& reply) {
+    const size_t at = reply.body.find("first_ts");
+    return at == std::string::npos ? "" : reply.body.substr(at, reply.body.find(',', at) - at);
+  };
+  Create(R"("num_replicas":3,"max_msgs":1)");
+  Publish("removed");
+  world_.Pass(100);
+  Publish("first");
+  const uint64_t checkpoint = Leader().Find("S")->files.due();
+  world_.Pass(checkpoint - 1 - world_.now());
+  Leader().HangDiskUntil(checkpoint + 300);
+  world_.Pass(100);
+  const std::string listed = first_time(world_.Ask("$JS.API.STREAM.LIST"));
+  EXPECT_NE(listed, "");
+  EXPECT_EQ(listed, first_time(world_.Ask("$JS.API.STREAM.INFO.S")));
+}
+
 TEST_F(Pipeline, ALaterRequestDoesNotRelyOnAnEarlierRoundTrip) {
   Create();
   const Server& leader = *std::ranges::find_if(
