@@ -74,6 +74,7 @@ void ConsumerFeed::OnInfo(const mqtt::ApiReply& reply) {
     const bool resets = position_.Start(info);
     is_caught_up_ |= !resets && info.undelivered == 0;
     if (!is_suspended_) resets ? Reset() : Listen();
+    if (!resets) AwaitDelivery(info);
     feeds_.sender().OnSettled();
   }
   feeds_.OnProgress();
@@ -96,8 +97,9 @@ void ConsumerFeed::Reset() {
       [this](const mqtt::ApiReply& reply) {
         if (!reply.ok()) return LookUp(reply.is_temporary ? 0 : mqtt_limits::kRetryMs);
         if (!is_suspended_) Listen();
-        if (is_caught_up_) return;
         const mqtt::ConsumerInfo info = mqtt::ReadConsumerInfo(reply.body);
+        if (position_.next_delivery == 1) AwaitDelivery(info);
+        if (is_caught_up_) return;
         is_caught_up_ = info.undelivered + info.unacknowledged == 0;
         feeds_.OnProgress();
       });
@@ -108,6 +110,15 @@ void ConsumerFeed::Listen() {
   account.bus().Open(inbox_, account.id(),
                      is_shared() ? feeds_.PullSubject(*this) : deliver_subject_,
                      [this](const BusMessage& message) { OnMessage(message); });
+}
+
+// Only a later delivery would show a gap, and there may be none until the ack wait has passed.
+void ConsumerFeed::AwaitDelivery(const mqtt::ConsumerInfo& info) {
+  constexpr uint64_t kFirstMs = 250;
+  constexpr uint8_t kLongest = 7;  // 32 s
+  if (is_suspended_ || !position_.can_reset || info.undelivered + info.unacknowledged == 0) return;
+  feeds_.account().context().timers.Arm(silence_timer_, kFirstMs << silences_);
+  if (silences_ < kLongest) ++silences_;
 }
 
 void ConsumerFeed::OnRoom() {
@@ -129,10 +140,10 @@ void ConsumerFeed::Pull() {
       feeds_.PullSubject(*this), {},
       R"({"batch":)" + std::to_string(pulled_) + R"(,"expires":)" +
           std::to_string(kPullMs * 1'000'000) + "}");
-  account.context().timers.Arm(pull_timer_, is_taken ? kPullMs + 1000 : 100);
+  account.context().timers.Arm(silence_timer_, is_taken ? kPullMs + 1000 : 100);
 }
 
-void ConsumerFeed::OnPullTimeout() {
+void ConsumerFeed::OnSilence() {
   pulled_ = 0;
   if (call_ == nullptr) LookUp();
 }
@@ -144,7 +155,7 @@ void ConsumerFeed::OnMessage(const BusMessage& message) {
     if (!is_shared() || status == 0 || status == 100) return;
     // Anything but the end of a request may mean that the consumer is gone.
     pulled_ = 0;
-    pull_timer_.Disarm();
+    silence_timer_.Disarm();
     if (call_ == nullptr) status == 408 ? Pull() : LookUp(100);
     return;
   }
@@ -154,7 +165,7 @@ void ConsumerFeed::OnMessage(const BusMessage& message) {
   largest_bytes_ = std::max(largest_bytes_, static_cast<uint32_t>(message.body.size()));
   if (!Offer(*at, message, true)) GiveBack(at->sequence, at->delivery);
   if (pulled_ > 0 && --pulled_ == 0) {
-    pull_timer_.Disarm();
+    silence_timer_.Disarm();
     Pull();
   }
 }
@@ -163,6 +174,7 @@ void ConsumerFeed::OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& mess
   using Verdict = mqtt::ConsumerPosition::Verdict;
   const Verdict verdict = position_.Judge(at);
   if (verdict == Verdict::kGap) return Reset();
+  if (std::exchange(silences_, 0) > 0) silence_timer_.Disarm();
   // An overdue message that is not known here was lost on its way, or its ack was.
   const bool is_new = verdict != Verdict::kSeen && !unconfirmed_.contains(at.sequence);
   if (has_releases()) {
@@ -263,9 +275,10 @@ void ConsumerFeed::Export(handover::Writer& out) const {
                                 position_.sent_before, uint64_t{pulled_}}) {
     out.Number(number);
   }
-  // One that waits for an answer begins again.
-  for (const bool flag : {position_.can_reset, exists_ && call_ == nullptr, is_caught_up_,
-                          is_suspended_, inbox_.is_open()}) {
+  // One that waits for an answer, or for a delivery that is due, begins again.
+  const bool waits = call_ != nullptr || (!is_shared() && silence_timer_.armed());
+  for (const bool flag :
+       {position_.can_reset, exists_ && !waits, is_caught_up_, is_suspended_, inbox_.is_open()}) {
     out.Flag(flag);
   }
   const handover::Writer::Group all(out);
@@ -298,7 +311,7 @@ void ConsumerFeed::OnTakenOver() {
   for (const uint64_t sequence : std::exchange(acks_to_repeat_, {})) Ack(sequence, 1);
   if (is_suspended_) feeds_.AwaitRoom(*this);
   if (!is_shared()) return;
-  pulled_ > 0 ? feeds_.account().context().timers.Arm(pull_timer_, kPullMs + 1000) : Pull();
+  pulled_ > 0 ? feeds_.account().context().timers.Arm(silence_timer_, kPullMs + 1000) : Pull();
 }
 
 }  // namespace martlet::session

@@ -21,8 +21,9 @@ class SessionFeeds;
 ///
 /// A push consumer is reset whenever it has delivered what this connection did not get: to an
 /// earlier connection, into a route that broke, or beyond the sender's room. That repeats all
-/// unacknowledged messages at once. The members of a shared subscription pull instead, as far as
-/// their windows allow.
+/// unacknowledged messages at once. If it has messages and none arrives, it is asked again: they
+/// may have gone to a server that hangs with the interest of an earlier connection. The members of
+/// a shared subscription pull instead, as far as their windows allow.
 ///
 /// Thread: its shard's.
 class ConsumerFeed {
@@ -72,8 +73,9 @@ class ConsumerFeed {
   void OnInfo(const mqtt::ApiReply& reply);
   void Reset();
   void Listen();
+  void AwaitDelivery(const mqtt::ConsumerInfo& info);
   void Pull();
-  void OnPullTimeout();
+  void OnSilence();
   void OnMessage(const BusMessage& message);
   void OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& message);
   bool Offer(const mqtt::DeliveryInfo& at, const BusMessage& message, bool is_new);
@@ -91,6 +93,7 @@ class ConsumerFeed {
   bool exists_ = false;
   bool is_caught_up_ = false;
   bool is_suspended_ = false;  // until the sender has room
+  uint8_t silences_ = 0;       // of a push consumer, since its last delivery
   uint32_t pulled_ = 0;        // and not yet delivered
   uint32_t largest_bytes_ = 1;
   uint64_t reset_ms_ = 0;
@@ -99,7 +102,7 @@ class ConsumerFeed {
   std::vector<uint64_t> acks_to_repeat_;  // after an upgrade
   ApiClient::Pending call_;
   MqttBus::Inbox inbox_;
-  base::Timer pull_timer_ = base::Timer::Bind<&ConsumerFeed::OnPullTimeout>(this);
+  base::Timer silence_timer_ = base::Timer::Bind<&ConsumerFeed::OnSilence>(this);
 };
 
 }  // namespace martlet::session

@@ -6,7 +6,7 @@ import pytest
 
 from harness import free_port, wait_for
 from mqtt_stage import PERSISTENT
-from mqtt_wire import mqtt_port
+from mqtt_wire import PUBREC, PUBREL, mqtt_port
 from replicated import ROUTES_PER_PEER, Cluster, Member, accounts, working_routes
 from roaming_devices import Traffic
 from tcp_relay import Relay
@@ -119,6 +119,32 @@ def test_a_frozen_server_is_taken_for_dead_and_sends_no_will_when_it_wakes(clust
     assert own.closed() == 0x8E
     device(frozen, "w", **APP).publish("will", b"end", 1)
     assert watcher.message().payload == b"end"
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_session_that_leaves_a_frozen_server_gets_its_messages_before_the_ack_wait(cluster, device, qos):
+    """The frozen server still subscribes to the consumers, so they deliver before the new connection listens."""
+    three = cluster("ack_wait: 1h")
+    frozen, other, third = three.members
+    old = device(frozen, "d", clean=False, **APP)
+    old.subscribe("t", qos)
+    for stream in ("sess", "msgs", "out"):
+        three.lead_on("$MQTT_" + stream, third)
+    writer = device(other, "w", **APP)
+    for payload in (b"first", b"second"):
+        writer.publish("t", payload, qos)
+    first, second = old.message(ack=False), old.message(ack=False)
+    if qos == 2:
+        old.send_ack(PUBREC, first.id)
+        old.expect(PUBREL)
+    frozen.signal(signal.SIGSTOP)
+    new = device(other, "d", clean=False, **APP)
+    if qos == 2:
+        new.expect(PUBREL)
+    else:
+        assert new.message() == first._replace(dup=True)
+    assert new.message(ack=False) == second._replace(dup=True)
+    frozen.signal(signal.SIGCONT)
 
 
 def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
