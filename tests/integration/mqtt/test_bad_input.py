@@ -1,7 +1,7 @@
 """What a client gets wrong closes that client alone, and tells it why."""
 import pytest
 
-from mqtt_stage import state
+from mqtt_stage import state, wait_for_state
 from mqtt_wire import PUBACK, connect_packet, field, packet, publish_packet, varint
 from store_client import StoreClient
 
@@ -99,6 +99,7 @@ def test_the_session_that_fills_the_store_can_empty_it(broker, device, qos):
         while writer.publish("t", b"." * size, qos) == 0:
             count += 1
     assert len(device(one, "absent", clean=False, **login).payloads(count)) == count
+    wait_for_state(one, "msgs", "a", messages=0)  # nothing answers a PUBACK, so the writer could overtake them
     assert writer.publish("t", b"." * 10_000, qos) == 0
 
 
