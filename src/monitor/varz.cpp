@@ -50,15 +50,15 @@ void WriteNotAfter(int64_t ns, Writer& json) {
 }
 
 void WriteCluster(const ServerSnapshot& server, Writer& json) {
-  if (!server.cluster) return WriteEmptyObject("cluster", json);
+  json.Key("cluster");
+  json.BeginObject();
+  json.OptionalMember("name", server.cluster_name());
+  if (!server.cluster) return json.EndObject();
   const ClusterOptions& options = server.options.cluster;
   std::vector<std::string> urls;
   for (const std::string& route : options.routes) {
     if (const auto url = base::ParseUrl(route)) urls.push_back(url->host);
   }
-  json.Key("cluster");
-  json.BeginObject();
-  json.OptionalMember("name", server.cluster->name);
   json.OptionalMember("addr", options.host);
   json.OptionalMember("cluster_port", server.cluster->port);
   json.OptionalMember("auth_timeout", Seconds(options.auth_timeout));

@@ -80,7 +80,10 @@ monitor::GatewayInfo DescribeGateway(const GatewaySession& link) {
                      .out_msgs = traffic.out_msgs,
                      .out_bytes = traffic.out_bytes,
                      .name = link.role().peer_id}};
-  if (link.tls() != nullptr) info.connection.tls = *link.tls();
+  if (link.tls() != nullptr) {
+    info.connection.tls = *link.tls();
+    info.connection.tls->first = false;  // that is an option of other ports
+  }
   if (link.interest() == nullptr) return info;
   info.key = link.interest()->wanted().key();
   info.connection.subscriptions = static_cast<uint32_t>(link.interest()->wanted().size());
