@@ -11,6 +11,7 @@
 #include "session/client/client_session.h"
 #include "session/system/latency_sampling.h"
 #include "session/system/system_events.h"
+#include "subject/reserved.h"
 
 namespace martlet::session {
 namespace {
@@ -156,7 +157,8 @@ void ServiceLatency::OnMessage(const Subscription&, const Message& message, cons
     std::string part;
     const auto read = json::ReadObject(message.payload_line(i).substr(message.header_bytes),
                                        [&](std::string_view name, const json::Value& value) {
-                                         if (name == "req_id") reply = value.text;
+                                         if (name == "req_id")
+                                           reply = subject::WithoutGatewayPrefix(value.text);
                                          if (name == "m2") part = value.text;
                                        });
     const auto found = requests_.find(reply);
