@@ -44,12 +44,13 @@ def parse(text: str) -> dict[str, Family]:
 def reference(families: dict[str, Family]) -> str:
     own = ["", "## Martlet's names", "", "| Metric | Type | Labels | Meaning |", "|---|---|---|---|"]
     others = ["", "## The exporter's names", "", "| Metric | Meaning |", "|---|---|",
-              "| `gnatsd_varz_*` | Each number, name and time that nats-server has in `/varz`, by its path. |"]
+              "| `gnatsd_varz_*` | Each number, name and time that nats-server has in `/varz`, by its path. |",
+              "| `gnatsd_gatewayz_*` | The numbers of each link in `/gatewayz`, for up to 1,000 in each direction. |"]
     for name, family in families.items():
         if name.startswith(("martlet_", "process_")):
             labels = dict.fromkeys(key for sample in family.samples for key in sample.labels if key != "le")
             own.append(f"| `{name}` | {family.type} | {', '.join(labels)} | {family.help} |")
-        elif not name.startswith("gnatsd_varz_"):
+        elif not name.startswith(("gnatsd_varz_", "gnatsd_gatewayz_")):
             others.append(f"| `{name}` | {family.help} |")
     return MARKER + "\n".join(own + others) + "\n"
 

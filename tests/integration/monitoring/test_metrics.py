@@ -10,7 +10,7 @@ import pytest
 
 import metrics_reference
 import tls_pki
-from harness import Server, wait_for
+from harness import Server, free_port, wait_for
 from observed import HOSTILE, flood, log_in, scrape, slow_consumer, start_cluster
 from replicated import accounts
 from roaming_client import RoamingClient
@@ -125,7 +125,10 @@ def test_scrapers_that_read_nothing_leave_health_checks_alone(server_command):
 def test_the_page_lists_every_metric(server_command):
     """With MARTLET_UPDATE_DOCS=1 it writes the page."""
     secure = f'websocket {{ listen: "127.0.0.1:-1", tls {{ {tls_pki.pair(tls_pki.Cert())} }} }}\n'
-    cluster = start_cluster(server_command, top=accounts() + secure + 'mqtt { listen: "127.0.0.1:-1" }\n')
+    port = free_port()
+    far = Server(server_command, config=f"gateway {{name: far, listen: 127.0.0.1:{port}}}")
+    gateway = f'gateway {{name: C, listen: "127.0.0.1:-1", gateways: [{{name: far, url: "nats://127.0.0.1:{port}"}}]}}\n'
+    cluster = start_cluster(server_command, top=accounts() + secure + gateway + 'mqtt { listen: "127.0.0.1:-1" }\n')
     try:
         cluster.app.add_stream("S")
         cluster.app.add_consumer("S", "c")
@@ -133,6 +136,7 @@ def test_the_page_lists_every_metric(server_command):
         with slow_consumer(member), log_in(member) as client:
             flood(client, "S.a", 1)
             found = wait_for(lambda: (now := scrape(member)).all("martlet_route_round_trip_seconds")
+                             and now.all("martlet_gateway_round_trip_seconds")
                              and now.sum("martlet_slow_clients") == 1 and now, "a round trip and a slow client")
         assert 0 < found.sum("martlet_certificate_expiry_timestamp_seconds", port="websocket") - time.time() < 86400
         assert found.sum("martlet_output_queue_bytes") > 1 << 20
@@ -140,6 +144,7 @@ def test_the_page_lists_every_metric(server_command):
         assert found.sum("martlet_raft_elections_total") >= 1 and len(found.all("martlet_replica_lag_entries")) == 2
     finally:
         cluster.stop()
+        far.stop()
     wanted = PAGE.read_text().split(metrics_reference.MARKER)[0] + metrics_reference.reference(found.families)
     if os.environ.get("MARTLET_UPDATE_DOCS"):
         PAGE.write_text(wanted)
