@@ -11,6 +11,7 @@ from harness import Client, free_port, wait_for
 from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
+from superclusters import Stage, url
 
 VIEWS = ("overview", "cluster", "connections", "streams", "diagnoses")
 
@@ -134,6 +135,22 @@ def test_the_topology_has_hubs_above_and_leaf_nodes_below(browser, server_comman
         assert browser.driver.get_log("browser") == []
     finally:
         nodes.stop()
+
+
+def test_the_topology_has_other_clusters_above(browser, request):
+    with Stage(request) as stage:
+        east = stage.supercluster("MM-M-M").servers[0]
+        east.change(gateways={**east.gateways, json.dumps(HOSTILE.replace(" ", "/")): [url(free_port())]})
+        browser.look(1280, "light")
+        browser.driver.get(f"http://127.0.0.1:{east.monitor_port}/console#cluster")
+        browser.wait_for("west", "north", "<img/src", selector=".server.cluster")
+        browser.wait_for("<img/src", selector=".server.error")
+        browser.wait_for("west1", "connected", HOSTILE.replace(" ", "/"), "down", selector="td")
+        height = browser.run("Object.fromEntries([...document.querySelectorAll('svg .name')]"
+                             ".map(one => [one.textContent, Number(one.getAttribute('y'))]))")
+        assert height["west"] < height["east1"] < height["east2"] and not browser.run("document.querySelector('img')")
+        browser.save("gateways")
+        assert browser.driver.get_log("browser") == []
 
 
 def test_mqtt_has_a_panel_only_with_its_port(browser, server):
