@@ -1,6 +1,7 @@
 # Gateways. Cases with the mark `reference` mix Martlet with nats-server, and have both backends in one run.
 gateway_programs = {
   'admission': files('test_gateway_faults.py', 'test_gateway_logins.py'),
+  'monitoring': files('test_monitoring.py', 'test_system_account.py'),
   'operation': files('test_gateway_operation.py'),
   'partitions': files('test_partitioned_regions.py'),
   'routing': files('test_gateway_routing.py', 'test_gateway_topology.py'),
