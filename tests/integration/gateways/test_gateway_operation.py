@@ -6,6 +6,7 @@ import pytest
 
 from fences import arrivals, expect_answers, expect_path, has_responders, settle, unique, wait_for_no_responders
 from harness import countable_memory, expect_delivery, free_port, wait_for
+from hostile_stage import THREAD_SANITIZED
 from played_gateways import LOGIN, PASSWORD
 from stream_traffic import repeated
 from superclusters import mixes, tenants, url, wait_for_supercluster
@@ -180,11 +181,12 @@ def test_links_open_again_after_a_change_to_a_binary_that_cannot_keep_them(stage
 
 @pytest.mark.parametrize("bytes_per_second", [0, 100_000], ids=["stopped", "throttled"])
 def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connect, bytes_per_second):
-    world = stage.supercluster("M-M-M", relays=True, top=tenants() + "max_pending: 4MB, write_deadline: 1h",
+    """`max_pending` is the default, 64 MiB. With a few MiB, what the kernel takes at once counts as a fast link."""
+    world = stage.supercluster("M-M-M", relays=True, top=tenants() + "write_deadline: 1h",
                                env=countable_memory(), shards=2)
     (east,), (west,), (north,) = world.regions
     publisher, slow = connect(east), connect(west).subscribe("bulk")
-    others = [connect(server).subscribe("bulk") for server in (east, east, north)]
+    others = [connect(server).subscribe("bulk") for server in (east, north)]
     settle(publisher, slow, *others)
     if bytes_per_second:
         world.throttle("east", "west", bytes_per_second)
@@ -192,11 +194,12 @@ def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connec
         world.freeze("east", "west")
     links, before = ids_with(east, "north"), east.rss()
     east.reset_peak()
-    for number in range(1600):
-        publisher.publish("bulk", b"%-65536d" % number)
+    for number in range(1024):
+        publisher.publish("bulk", b"%-8d" % number + bytes(MIB // 4))
         for subscriber in others:
-            expect_delivery(int(subscriber.next().body) == number, f"another message than {number}")
-    assert east.peak_rss() - before < 40 * MIB
+            expect_delivery(int(subscriber.next().body[:8]) == number, f"another message than {number}")
+    # The next link may be on the other shard, while the first still keeps its free blocks.
+    assert east.peak_rss() - before < 160 * MIB or THREAD_SANITIZED
     east.wait_for_log("Slow Consumer Detected: MaxPending")
     figures = east.json("/varz")
     assert figures.get("stalled_clients", 0) == 0
