@@ -20,6 +20,7 @@ class Relay:
         self.whole.set()
         self.refusing = False
         self.bytes_per_second = None  # of each connection and direction
+        self.choose = lambda near: self  # the relay that serves a new connection; None closes it
         self.delay = 0  # seconds, in each direction
         self._pairs, self._lock = set(), threading.Lock()  # (near, far)
         self._stranded = set()
@@ -61,11 +62,16 @@ class Relay:
         with contextlib.suppress(OSError):
             while True:
                 near = self.listener.accept()[0]
-                threading.Thread(target=self._serve, args=(near,), daemon=True).start()
+                threading.Thread(target=self._hand_over, args=(near,), daemon=True).start()
+
+    def _hand_over(self, near):
+        with near:
+            if relay := self.choose(near):
+                relay._serve(near)
 
     def _serve(self, near):
         self.whole.wait()
-        with near, socket.socket() as far:
+        with socket.socket() as far:
             if self.refusing or far.connect_ex(("127.0.0.1", self.target)):
                 return
             with self._lock:

@@ -6,9 +6,11 @@
 A mix has a letter for each server: M is the server under test, N is nats-server, and O is nats-server 2.10.27.
 Outside this folder, use `with Stage(request) as stage`.
 """
+import contextlib
 import functools
 import itertools
 import json
+import os
 
 import pytest
 
@@ -48,6 +50,22 @@ def tls_block():
 
 def url(port, login=""):
     return f"nats://{login and login + '@'}127.0.0.1:{port}"
+
+
+def dialler_of(connection, servers):
+    """The server whose process has the other end of this connection, or None if that is closed."""
+    with contextlib.suppress(OSError):
+        ends = [f"0100007F:{port:04X}" for _, port in (connection.getpeername(), connection.getsockname())]
+        with open("/proc/net/tcp") as table:
+            inode = next((line.split()[9] for line in table if " ".join(ends) in line), None)
+        for server in servers:
+            folder = f"/proc/{server.pid}/fd"
+            with contextlib.suppress(OSError):
+                for name in os.listdir(folder):
+                    with contextlib.suppress(OSError):
+                        if os.readlink(f"{folder}/{name}") == f"socket:[{inode}]":
+                            return server
+    return None
 
 
 class Member(Node):
@@ -166,6 +184,9 @@ class Supercluster:
             addresses[way] = [relay.port for relay in self.relays[way]]
             self.delay(*way, delay)
         self.regions = []
+        for (_, target), relays_to in self.relays.items() if len(kinds) > 2 else ():
+            for index, relay in enumerate(relays_to):
+                relay.choose = functools.partial(self._relay_for, target, index)
         for region, letters in kinds.items():
             has_streams = jetstream is True or region in jetstream
             limits = "jetstream: enabled" if jetstream else ""
@@ -177,7 +198,7 @@ class Supercluster:
             self.regions.append([])
             for index, letter in enumerate(letters):
                 name = f"{region}{index + 1}"
-                # Gossip tells only of ports on which nobody listens, so that no link can go another way.
+                # Nobody listens there, so that no link can go around the relays or the entries.
                 hidden = f'advertise: "127.0.0.1:{free_port()}"' if self.relays or entries else ""
                 own = {"gateway": f"{hidden}\n{tls_block() if tls else ''}\n{gateway}", "letter": letter,
                        "gateway_port": ports[region][index], "leaf_port": free_port() if hubs else None}
@@ -188,6 +209,11 @@ class Supercluster:
         self.servers = [server for members in self.regions for server in members]
         for server in self.servers:
             server.wait_ready()
+
+    def _relay_for(self, target, index, connection):
+        """Gossip tells a region of the relays of a third one, through which it would escape its own partition."""
+        source = dialler_of(connection, itertools.chain(*self.regions))
+        return self.relays[source.region, target][index] if source and source.region != target else None
 
     def wait_for_links(self):
         wait_for_supercluster(*self.regions)

@@ -68,6 +68,20 @@ def test_a_group_is_served_in_the_own_cluster_and_else_in_the_nearest(stage, con
     assert shares(publisher, "job", members) == [20, 0, 0]
 
 
+def test_a_partition_of_two_regions_leaves_the_third_and_is_not_bridged_by_it(stage, connect):
+    world = stage.supercluster("M-M-M", relays=True)
+    (east,), (west,), (north,) = world.regions
+    asker, far, third = connect(east), connect(west).subscribe("news"), connect(north).subscribe("news")
+    settle(asker, far, third)
+    world.cut("east", "west")
+    attempts = east.log().count('Creating outbound gateway connection to "west"')
+    wait_for(lambda: east.log().count('Creating outbound gateway connection to "west"') >= attempts + 3, "attempts")
+    assert set(east.outbound()) == {"north"}
+    asker.publish("news")
+    assert len(arrivals(asker, third)[0]) == 1
+    settle(connect(north), far)
+
+
 @pytest.mark.parametrize("mix", mixes("M-MM", "M-NN", "N-MM"))
 def test_interest_ends_with_its_server_and_with_its_link(stage, connect, mix):
     world = stage.supercluster(mix, relays=True, entries=1)
