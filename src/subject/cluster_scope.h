@@ -75,6 +75,22 @@ inline bool IsMqttCopy(std::string_view subject) {
   return subject.starts_with("$MQTT.msgs.") || subject.starts_with("$MQTT.rmsgs.");
 }
 
+/// `$MQTT.JSA.{server}.{kind}.`, of a kind that all servers with MQTT clients listen to.
+struct MqttNotice {
+  std::string_view inbox;  // up to the kind
+  bool is_answer = false;  // of a stream to that server; else the server has sent it
+
+  static std::optional<MqttNotice> Parse(std::string_view subject) {
+    constexpr std::string_view kRoot = "$MQTT.JSA.";
+    if (!subject.starts_with(kRoot)) return std::nullopt;
+    const size_t dot = subject.find('.', kRoot.size());
+    if (dot == subject.npos) return std::nullopt;
+    const bool is_answer = subject.substr(dot).starts_with(".SP.");
+    if (!is_answer && !subject.substr(dot).starts_with(".CONNECT.")) return std::nullopt;
+    return MqttNotice{subject.substr(0, dot + 1), is_answer};
+  }
+};
+
 /// The filter of the object store that has this subject. Empty: it is no such subject. Clients put
 /// no domain in front of these, so they cross.
 inline std::string ObjectStoreFilter(std::string_view subject) {

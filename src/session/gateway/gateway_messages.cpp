@@ -16,15 +16,36 @@
 namespace martlet::session {
 namespace {
 
-// Whether the message is for an object store, and its cluster has a bucket of that name itself.
-bool IsForBucketOf(const std::string& cluster, const Message& message, ShardContext& context) {
-  const std::string bucket = subject::ObjectStoreFilter(message.subject);
-  if (bucket.empty()) return false;
-  const subject::MatchResult& match = context.cache.Match(message.account, message.subject);
-  return std::ranges::any_of(match.leaves, [&](const subject::Filter* one) {
-    return delivery::IsOfGateway(*one) && one->text() == bucket &&
+// Whether that cluster has announced this very filter.
+bool HasAnnounced(const std::string& cluster, subject::AccountId account, const std::string& filter,
+                  ShardContext& context) {
+  const auto is_it = [&](const subject::Filter* one) {
+    return delivery::IsOfGateway(*one) && one->text() == filter &&
            delivery::PeerOf(*one).origin == cluster;
-  });
+  };
+  return std::ranges::any_of(context.cache.Match(account, filter).leaves, is_it);
+}
+
+// Some subjects have to cross although they do not say which JetStream they are about. Returns
+// whether this message is about that of the sending cluster, and not about the one here.
+bool IsAboutOwnOf(const std::string& cluster, const Message& message, ShardContext& context) {
+  const std::string_view plain = subject::WithoutGatewayPrefix(message.subject);
+  if (const std::string bucket = subject::ObjectStoreFilter(plain); !bucket.empty())
+    return HasAnnounced(cluster, message.account, bucket, context);
+  // MQTT closes a client whose id has connected, or whose session was saved, on another server.
+  const std::optional<subject::MqttNotice> notice = subject::MqttNotice::Parse(plain);
+  if (!notice) return false;
+  if (!notice->is_answer)
+    return HasAnnounced(cluster, message.account, subject::ApiOfCluster(cluster) + ".>", context);
+  const subject::MatchResult& match = context.cache.MatchOnce(message.account, plain);
+  const auto has_asked = [&](const subject::Filter* one) {
+    return one->text().starts_with(notice->inbox);
+  };
+  return std::ranges::none_of(match.plain, has_asked) &&
+         std::ranges::none_of(match.remote, has_asked) &&
+         std::ranges::none_of(match.leaves, [&](const subject::Filter* one) {
+           return !delivery::IsOfGateway(*one) && has_asked(one);
+         });
 }
 
 }  // namespace
@@ -117,7 +138,7 @@ void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId acco
   if (op.subject.starts_with("$SYS.REQ.SERVER.") && op.subject.ends_with(".UPGRADE"))
     return context().stats.refused.Add();
   if (!shares_plain_ && subject::IsMqttCopy(op.subject)) message.reply = op.reply = {};
-  if (!own_domain_.empty() && IsForBucketOf(role_.cluster, message, context())) return;
+  if (!own_domain_.empty() && IsAboutOwnOf(role_.cluster, message, context())) return;
   const Source source = SourceOf(message, op.queues);
   ReplyRouter& replies = context().gateway->replies;
   std::optional<ReplyRouter::Request> request;
