@@ -8,6 +8,7 @@
 #include "leaf/domains.h"
 #include "session/interest/leaf_traffic.h"
 #include "session/interest/local_interest.h"
+#include "subject/domain.h"
 
 namespace martlet::session {
 namespace {
@@ -77,6 +78,11 @@ void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
   if (table == nullptr || (leaf::IsInDomainInterest(*context_.options, filter.text()) &&
                            !filter.queue().starts_with(subject::kTransferGroup)))
     return;
+  // The relay for the domain of nats-servers stands for a gateway's interest.
+  if (filter.queue() == kPrivateGroup && subject::ParseDomainAlias(filter.text())) {
+    return table->interest.Set({.holder = leaf::Holder::kRoute, .id = kFixedShare.id},
+                               filter.text(), {}, uint32_t{filter.TotalMembers() != 0});
+  }
   // As for routes: nats-server counts a new group as one member until another weight follows.
   if (weight > 1 && (table->complete_after <= walks_ || table->is_inherited) &&
       !table->interest.Has(filter.text(), filter.queue()))

@@ -111,8 +111,11 @@ void LeafPublisher::PublishInspected(Message message) {
                          "Publish Violation - Subject " + base::GoQuote(alias->subject));
     }
     message.subject = alias->subject;
-    if (queues_ && queues_->empty()) queues_.reset();
   }
+  // The peer knows neither the groups behind the alias nor the relay for another cluster.
+  if (alias && queues_ && queues_->empty() &&
+      (context_.gateway != nullptr || message.subject == alias->subject))
+    queues_.reset();
   AnswerLinkRequest(message, client_);
   std::optional<OwnedMessage> bound;
   const std::string_view block = message.payload.substr(0, message.header_bytes);
