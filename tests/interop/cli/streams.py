@@ -76,5 +76,5 @@ with tempfile.TemporaryDirectory() as home:
     os.chdir(home)
     use_stream()
     use_buckets()
-    if len(sys.argv) == 3:  # the clients of `nats bench` ignore --js-domain
+    if len(sys.argv) == 3:  # `nats bench --create` ignores --js-domain
         bench()
