@@ -8,6 +8,7 @@ endforeach
 foreach name : [
   'browser',
   'cluster_guides',
+  'gateway_streams',
   'history_checker',
   'mqtt_clients',
   'old_leaf_peers',

@@ -19,3 +19,18 @@ if sanitizer == 'none'
   test('long-gateways', python3, args: pytest + ['--full', gateway_programs['partitions']],
     env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 7200)
 endif
+
+# JetStream. Its servers take turns with the backends.
+gateway_streams = pytest + ['--backends', ','.join(cluster_backends), files('test_streams.py')]
+if get_option('companion')
+  gateway_streams += ['--martlet', martlet_cli]
+endif
+gateway_streams_env = has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'}
+test('gateways-streams', python3, args: gateway_streams + ['-m', 'not reference'], env: gateway_streams_env,
+  suite: 'integration')
+if sanitizer == 'none'
+  foreach part : ['1', '2']
+    test('gateways-mixed-streams-' + part, python3, args: gateway_streams + ['-m', 'reference', '--part', part + '/2'],
+      env: gateway_streams_env, suite: 'interop')
+  endforeach
+endif
