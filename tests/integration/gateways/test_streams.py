@@ -61,9 +61,10 @@ def test_nothing_reaches_a_namesake(stage, mix, top):
         return {region: (home.progress("S", "c"), home.count("KV_b"), home.names()) for region, home in homes.items()}
 
     for number, (server, region) in enumerate((server, region) for region in homes for server in servers):
-        client = Visitor(server, region if region != server.region or is_martlet(server) else None)
-        if region == server.region and number % 2 == 0:
-            client = Visitor(server, "hub" if top == "one domain" else None)
+        domain = f"of-{region}" if top == "own domains" and number % 2 else region
+        if region == server.region and number != 4:  # the second region uses its own name
+            domain = "hub" if top == "one domain" else None
+        client = Visitor(server, domain)
         before = state()
         first = client.pull("S", "c")
         assert first.body.startswith(region.encode())
@@ -118,10 +119,12 @@ def test_an_object_stays_out_of_a_namesake_bucket(stage):
     assert client.count("OBJ_o") == 1
 
 
-@pytest.mark.parametrize("mix", mixes("M-M", "M-NN"))
+@pytest.mark.parametrize("mix", [*mixes("M-M", "M-NN"), pytest.param("MMM-MM", marks=replicated)])
 def test_streams_that_share_a_subject_are_diagnosed(stage, mix):
     east, west = (members[0] for members in start(stage, mix).regions)
     here, there = Visitor(east), Visitor(west)
+    if mix.startswith("MMM"):
+        here.add_stream("REPLICATED", num_replicas=3)
     for client in here, there:
         bucket(client)
         client.add_stream("$MQTT_msgs", "$MQTT.msgs.>")
@@ -339,11 +342,12 @@ def test_mirrors_and_sources_outlast_faults(stage, mix):
             assert client.body(stream, last) == b"last"
 
 
-@pytest.mark.parametrize("mix", mixes("M-M", "NN-M"))
+@replicated
+@pytest.mark.parametrize("mix", mixes("MMM-MMM", "NNN-MMM"))
 def test_streams_migrate(stage, martlet, mix):
-    east, west = (members[0] for members in start(stage, mix).regions)
+    east, west = (members[-1] for members in start(stage, mix, entries=1).regions)
     old, new = Visitor(east), Visitor(west)
-    old.add_stream("S", "s", placement={"cluster": "east"})
+    old.add_stream("S", "s", placement={"cluster": "east"}, num_replicas=3)
     old.add_stream("Q", "q", retention="workqueue")
     old.add_stream("STAYS", "stays")
     bucket(old)
