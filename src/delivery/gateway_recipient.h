@@ -54,18 +54,18 @@ class GatewayRecipient : public Session {
   bool shares_plain_ = true;  // see gateway::StreamTerms
   std::string own_domain_;    // empty: this cluster has no JetStream of its own
   std::string peer_domain_;
+  GatewayPace pace_;
   absl::flat_hash_map<uint64_t, unsigned> held_;  // publishers that wait, and their shards
 
  private:
   uint64_t limit() const { return static_cast<uint64_t>(core_.options->max_pending_bytes); }
-  bool IsFast() { return pace_.IsFast(sent_bytes(), core_.timers.now(), limit()); }
+  bool IsFast() { return pace_.IsFast(sent_bytes(), core_.timers.now()); }
   [[gnu::noinline]] void AppendRewritten(Message message, std::string_view queues, Origin origin);
   void RewriteSubject(Message& message, std::string_view& queues);
   void RewriteReply(Message& message, Origin origin);
 
   const YoungInterest& young_;
   const std::string_view reply_prefix_;
-  GatewayPace pace_;
   uint32_t holds_ = 0;
   std::string subject_, reply_;  // of the message that is being written
 };

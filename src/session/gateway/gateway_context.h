@@ -1,10 +1,13 @@
 // What a server with gateways adds to the context of its shards.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
+#include "base/hash.h"
 #include "delivery/young_interest.h"
 #include "session/gateway/gateway_board.h"
 #include "session/gateway/link_directory.h"
@@ -18,6 +21,11 @@ class GatewaySession;
 struct SharedGateways {
   delivery::YoungInterest young;
   LinkDirectory directory;
+  /// By a hash of a cluster's name: until when its new links are distrusted; see GatewayPace.
+  std::array<std::atomic<uint64_t>, 64> slow_until_ns = {};
+  std::atomic<uint64_t>& SlowUntil(std::string_view cluster) {
+    return slow_until_ns[base::HashBytes(cluster, 0) % slow_until_ns.size()];
+  }
   /// The shards that have inbound links; as Interconnect::interest_listeners().
   std::atomic<uint64_t> listeners = 0;
 };

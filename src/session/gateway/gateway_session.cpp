@@ -54,6 +54,8 @@ void GatewaySession::Enter(gateway::Register role) {
     context().stats.outbound_gateways.Add();
     interest_ = std::make_unique<GatewayInterest>(*this);
     PublishRoundTrip();
+    const auto& slow_until = context().gateway->shared.SlowUntil(role_.cluster);
+    if (context().now_ns < slow_until.load(std::memory_order_relaxed)) pace_.Distrust();
   }
   SetStreamTerms(role_.streams);
   if (is_outbound()) return;
@@ -80,6 +82,14 @@ void GatewaySession::Detach() {
     context().inbound_gateways.erase(id());
     auto& stats = context().stats;
     (is_outbound() ? stats.outbound_gateways : stats.inbound_gateways).Subtract();
+  }
+  // A distrusted link does not prolong that, so that a region that has recovered gets its chance.
+  if (interest_ != nullptr && !pace_.is_distrusted() && closing() &&
+      close_reason() == CloseReason::kSlowConsumerPendingBytes) {
+    constexpr uint64_t kDistrustNs = 10'000'000'000;
+    context()
+        .gateway->shared.SlowUntil(role_.cluster)
+        .store(context().now_ns + kDistrustNs, std::memory_order_relaxed);
   }
   const bool wanted_system_api = interest_ != nullptr && interest_->wants_system_api();
   interest_.reset();

@@ -181,7 +181,6 @@ def test_links_open_again_after_a_change_to_a_binary_that_cannot_keep_them(stage
 
 @pytest.mark.parametrize("bytes_per_second", [0, 100_000], ids=["stopped", "throttled"])
 def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connect, bytes_per_second):
-    """`max_pending` is the default, 64 MiB. With a few MiB, what the kernel takes at once counts as a fast link."""
     world = stage.supercluster("M-M-M", relays=True, top=tenants() + "write_deadline: 1h",
                                env=countable_memory(), shards=2)
     (east,), (west,), (north,) = world.regions

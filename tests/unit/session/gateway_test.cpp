@@ -167,14 +167,14 @@ TEST_F(GatewayTest, TheWrongDirectionClosesTheLink) {
 
 class GatewayPressure : public testing::Test, public GatewayWorld {
  protected:
-  static constexpr size_t kLimit = 1 << 20;
+  static constexpr size_t kLimit = 10 << 20;
   GatewayPressure() : GatewayWorld(Limited()) { Feed(link, "RS+ $G a\r\n"); }
   static Options Limited() {
     Options options;
     options.max_pending_bytes = kLimit;
     return options;
   }
-  void Publish() { Feed(client, "PUB a 50000\r\n" + std::string(50000, 'x') + "\r\n"); }
+  void Publish() { Feed(client, "PUB a 500000\r\n" + std::string(500000, 'x') + "\r\n"); }
 
   Gateway& link = Outbound("B");
   Client& client = world().Connect(0);
@@ -193,13 +193,26 @@ TEST_F(GatewayPressure, ASlowRegionIsClosedAndHoldsNobody) {
 TEST_F(GatewayPressure, ABurstWaitsForAFastRegionUntilThatStops) {
   for (int i = 0; i < 30 && !client.session.paused(); ++i) {
     Publish();
-    link.Take(10000);
+    link.Take(100000);
     world().Advance(5);
   }
   EXPECT_TRUE(client.session.paused());
   world().Advance(1000);
   EXPECT_FALSE(client.session.paused());
   EXPECT_FALSE(link.session.closing());
+}
+
+TEST_F(GatewayPressure, TheBuffersOfTheNextLinkToASlowRegionHoldNobody) {
+  link.session.Close(CloseReason::kSlowConsumerPendingBytes);
+  Settle();
+  Gateway& next = Outbound("B");
+  Feed(next, "RS+ $G a\r\n");
+  for (int i = 0; i < 40 && !next.session.closing(); ++i) {
+    Publish();
+    ASSERT_FALSE(client.session.paused());
+    if (i < 8) next.Take();
+  }
+  EXPECT_TRUE(next.session.closing());
 }
 
 struct Hearer final : ClusterInterest::Listener {
