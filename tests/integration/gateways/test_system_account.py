@@ -38,8 +38,18 @@ def id_of(server):
 
 
 def wait_for_active(servers, count):
+    """A member counts from its first route on, and that of the system account can come a second later."""
     for server in servers:
         with User(server, "sys") as admin:
+            inbox, heard = next(INBOXES), set()
+            admin.subscribe(inbox, inbox)
+
+            def all_answer(inbox=inbox, heard=heard):
+                admin.publish("$SYS.REQ.SERVER.PING.IDZ", b"", inbox)
+                heard.update(message.body for message in admin.received())
+                return len(heard) >= count
+
+            wait_for(all_answer, f"{count} servers answer {server}")
             subject = f"$SYS.REQ.SERVER.{id_of(server)}.STATSZ"
             wait_for(lambda subject=subject: replies(admin, subject)[0]["statsz"]["active_servers"] == count,
                      f"{count} active servers on {server}")
@@ -182,12 +192,14 @@ def serve(stage, mix, configs, **settings):
     return stage.supercluster(mix, each=lambda name: {"top": configs[name[:-1]]}, top="", **settings)
 
 
-def wait_for_resolvers(operator, server, count):
-    def counts():
+def wait_for_resolvers(operator, servers):
+    for server in servers:
         with realm.User(server, operator.system) as admin:
-            answer = admin.request(f"$SYS.REQ.SERVER.{id_of(server)}.STATSZ")
-        return json.loads(answer)["statsz"]["active_servers"] == count
-    wait_for(counts, f"{count} active servers")
+            def load(other):
+                return admin.request(f"$SYS.REQ.SERVER.{id_of(other)}.STATSZ")
+
+            wait_for(lambda: all(map(load, servers)), f"all servers answer {server}")
+            wait_for(lambda one=server: json.loads(load(one))["statsz"]["active_servers"] == len(servers), "the count")
 
 
 @pytest.mark.parametrize("mix", mixes("MM-MM-M", "MN-NM-N"))
@@ -195,8 +207,7 @@ def test_a_push_reaches_all_clusters_and_a_cache_looks_accounts_up_in_others(sta
     operator = realm.Realm()
     full = operator.directory(options='interval: "1h"')
     world = serve(stage, mix, {"east": full, "west": full, "north": operator.directory("cache")}, entries=1)
-    for server in world.servers:
-        wait_for_resolvers(operator, server, 5)
+    wait_for_resolvers(operator, world.servers)
     shop, cache = operator.account(), world.servers[-1]
     with realm.User(world.servers[0], operator.system) as admin:
         admin.ask(realm.UPDATE, shop.jwt)
@@ -214,7 +225,7 @@ def test_a_full_resolver_waits_for_the_answer_of_another_cluster(stage, own):
     config = operator.directory(options='interval: "1h", timeout: "60s"')
     world = serve(stage, "MM-M", {"east": config, "west": operator.config("MEMORY", [operator.system])})
     east, shop = world.servers[0], operator.account()
-    wait_for_resolvers(operator, east, 3)
+    wait_for_resolvers(operator, world.servers)
     subject = f"$SYS.REQ.ACCOUNT.{shop.name}.CLAIMS.LOOKUP"
     source = realm.User(world.servers[-1], operator.system)
     source.send(f"SUB {subject} 1\r\n".encode())
