@@ -41,7 +41,7 @@ std::string Responses::Await(const mqtt::Marks& request, const ClientSession& re
   return InboxPrefix() + base::Hexadecimal(key);
 }
 
-void Responses::Add(uint64_t key, Request request) {
+void Responses::Add(uint64_t key, Request&& request) {
   if (!inbox_.is_open()) {
     account_.bus().Open(inbox_, account_.id(), InboxPrefix() + "*",
                         [this](const BusMessage& message) { OnResponse(message); });

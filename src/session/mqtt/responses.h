@@ -49,7 +49,7 @@ class Responses {
   };
 
   std::string InboxPrefix() const;
-  void Add(uint64_t key, Request request);
+  void Add(uint64_t key, Request&& request);
   void ForgetOld();
   void OnResponse(const BusMessage& message);
 
