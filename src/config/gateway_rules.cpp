@@ -94,7 +94,7 @@ void AddGatewayAdjustments(const Options& options, std::vector<std::string>& lin
   lines.push_back(
       "JetStream is one per cluster here, not one for the supercluster: other clusters reach it "
       "with the domain " +
-      base::GoQuote(gateway.name) + " (docs/gateways.md)");
+      base::GoQuote(gateway.name) + " (docs/gateways-jetstream.md)");
 }
 
 namespace show {

@@ -87,7 +87,7 @@ TEST(GatewayKeys, SayThatJetStreamIsOnePerCluster) {
   EXPECT_EQ(Adjustments(WithGateway("", "jetstream: true")),
             std::vector<std::string>{
                 "JetStream is one per cluster here, not one for the supercluster: other clusters "
-                "reach it with the domain \"A\" (docs/gateways.md)"});
+                "reach it with the domain \"A\" (docs/gateways-jetstream.md)"});
 }
 
 TEST(GatewayReload, RefusesWhatNeedsARestart) {
