@@ -18,9 +18,7 @@ std::string Printable(std::string_view text) {
 }
 
 bool Core::has_streams() const {
-  return !neighbours.relays_streams &&
-         (settings.has_store ||
-          std::ranges::any_of(neighbours.members, &cluster::Neighbourhood::Member::has_store));
+  return !neighbours.relays_streams && (settings.has_store || has_met_store);
 }
 
 Link* Core::FindOpen(LinkId id) {

@@ -36,6 +36,9 @@ struct Core {
 
   Settings settings;
   cluster::Neighbourhood neighbours;
+  /// A member has had a store. While that is away, its streams must not be sought in other
+  /// clusters.
+  bool has_met_store = false;
   std::map<LinkId, Link> links;
   std::map<std::string, Remote> remotes;
   std::set<std::string> removed;      // by a reload

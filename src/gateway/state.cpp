@@ -67,6 +67,8 @@ void Gateways::State::On(const cluster::Accepted& event) {
 void Gateways::State::On(const cluster::Neighbourhood& event) {
   if (event == core_.neighbours) return;
   const cluster::Neighbourhood before = std::exchange(core_.neighbours, event);
+  core_.has_met_store |=
+      std::ranges::any_of(event.members, &cluster::Neighbourhood::Member::has_store);
   if (phase_ != Phase::kRunning) return;
   own_info_.Update();
   gossip_.TellNewRoutes(before);
@@ -206,6 +208,7 @@ void Gateways::State::Export(uint64_t now_ms, handover::Writer& out) const {
   const handover::Writer::Group group(out);
   out.Number(now_ms);
   own_info_.Export(out);
+  out.Flag(core_.has_met_store);
   out.Texts({core_.removed.begin(), core_.removed.end()});
   {
     const handover::Writer::Group remotes(out);
@@ -223,6 +226,7 @@ void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
   core_.now_ms = now_ms;
   const cluster::TimeShift times(fields.Number(), now_ms);
   own_info_.Import(fields);
+  core_.has_met_store = fields.Flag();
   for (std::string& name : fields.Texts()) core_.removed.insert(std::move(name));
   for (handover::Reader remotes = fields.Group(); remotes.more();) {
     Remote remote;

@@ -31,6 +31,9 @@ TEST(StreamSharing, TheStoreOfAMemberCountsUnlessNatsServersHaveTheStreams) {
   script.Meet({{{.route = 90, .has_store = true}}});
   EXPECT_EQ(script.peers[link].known.value().streams, (StreamTerms{false, true}));
   EXPECT_TRUE(Script::Read(script.LastHeard(link)).martlet_jetstream);
+  script.Meet({});
+  script.Upgrade();
+  EXPECT_FALSE(SharesPlain(script, link));
   script.Meet({{{.route = 90, .has_store = true}}, true});
   EXPECT_EQ(script.peers[link].known.value().streams, (StreamTerms{true, false}));
   EXPECT_FALSE(Script::Read(script.LastHeard(link)).martlet_jetstream);
