@@ -6,6 +6,7 @@
 
 #include "delivery/leaf_peer.h"
 #include "delivery/origin.h"
+#include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/match_result.h"
 
@@ -14,8 +15,9 @@ namespace martlet::delivery {
 inline bool IsOfGateway(const subject::Filter& filter) { return PeerOf(filter).gateway != nullptr; }
 
 inline bool MayCross(const GatewayPeer& gateway, std::string_view subject) {
-  return !subject.starts_with('$') || gateway.shares_plain.load(std::memory_order_relaxed) ||
-         !subject::IsClusterScoped(subject);
+  if (!subject.starts_with('$')) return true;
+  if (const subject::AckMark mark = subject::AckMarkOf(subject)) return mark == gateway.ack_mark;
+  return gateway.shares_plain.load(std::memory_order_relaxed) || !subject::IsClusterScoped(subject);
 }
 
 inline bool ReachesGateway(const GatewayPeer& gateway, std::string_view subject,

@@ -4,6 +4,7 @@
 #include "delivery/marked_queues.h"
 #include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
+#include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/reserved.h"
 
@@ -43,8 +44,11 @@ void GatewayRecipient::AppendRewritten(Message message, std::string_view queues,
 }
 
 void GatewayRecipient::RewriteSubject(Message& message, std::string_view& queues) {
+  const auto ack = subject::AckSubject::Parse(message.subject);
+  const bool is_short_ack = ack && !ack->is_long;
+  if (is_short_ack) subject::AppendMarkedAck(*ack, 0, subject_.erase());
   const bool is_unqualified =
-      subject::Unqualify(message.subject, peer_domain_, subject_) ||
+      is_short_ack || subject::Unqualify(message.subject, peer_domain_, subject_) ||
       (subject::Unqualify(message.subject, subject::kReferenceDomain, subject_) &&
        core_.accounts[message.account].name == core_.options->system_account);
   if (is_unqualified) message.subject = subject_;

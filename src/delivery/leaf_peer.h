@@ -17,10 +17,11 @@ namespace martlet::delivery {
 /// get. No name of a group contains it.
 inline constexpr char kGatewayMark = '\t';
 
-/// What changes about the cluster behind an outbound gateway.
+/// The cluster behind an outbound gateway.
 ///
 /// Who writes: the link's shard. Relaxed, because an old value only decides as a moment before.
 struct GatewayPeer {
+  uint32_t ack_mark = 0;  // see subject/ack_mark.h; set before anybody reads it
   std::atomic<uint64_t> round_trip_ns = 0;
   std::atomic<bool> shares_plain = false;  // see gateway::StreamTerms
 };

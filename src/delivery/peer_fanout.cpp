@@ -79,8 +79,8 @@ void PeerFanout::SendPickAgain(const Message& message, const Source& source) {
 
 void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,
                              const Source& source, SharedPayload*& shared) {
-  if (!prefixed_reply_.empty() && message.reply.data() == plain_reply()) [[unlikely]]
-    return SendPrefixed(route, queues, message, source, shared);
+  if (own_reply_ != nullptr && message.reply.data() == own_reply_) [[unlikely]]
+    return SendWithOtherReply(route, queues, message, source, shared);
   const unsigned shard = subject::ShardOf(route);
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);
@@ -106,9 +106,9 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
   }
 }
 
-void PeerFanout::SendPrefixed(RouteKey route, std::string_view queues, Message message,
-                              const Source& source, SharedPayload*& shared) {
-  message.reply = prefixed_reply_;
+void PeerFanout::SendWithOtherReply(RouteKey route, std::string_view queues, Message message,
+                                    const Source& source, SharedPayload*& shared) {
+  message.reply = other_reply_;
   SendToRoute(route, queues, message, source, shared);
 }
 

@@ -10,7 +10,6 @@
 #include "delivery/origin.h"
 #include "delivery/shard_core.h"
 #include "delivery/shard_fanout.h"
-#include "subject/reserved.h"
 
 namespace martlet::delivery {
 
@@ -29,9 +28,12 @@ class PeerFanout {
   void AddTarget(subject::RouteKey route, std::string_view queue);
   /// Notes the route of the remote member with this number. False: there are fewer by now.
   bool PickRemote(const subject::MatchResult::Group& group, uint32_t pick);
-  /// Until it is called with nothing: the message whose reply is the end of this text goes to other
-  /// servers with all of it; see session::ReplyRouter.
-  void set_prefixed_reply(std::string_view prefixed) { prefixed_reply_ = prefixed; }
+  /// Until it is called with nothing: the message whose reply begins at `own` goes to other servers
+  /// with that other reply; see session::ReplyRouter.
+  void SetReplyForServers(const char* own, std::string_view other) {
+    own_reply_ = own;
+    other_reply_ = other;
+  }
   void ForgetTargets();
   /// Sends one copy to each noted route, and forgets them.
   void SendToTargets(const Message& message, const Source& source);
@@ -64,10 +66,9 @@ class PeerFanout {
                                        const Message& message, const Source& source);
   void DeliverToGateway(GatewayRecipient& gateway, std::string_view queues, const Message& message,
                         const Source& source);
-  [[gnu::noinline]] void SendPrefixed(subject::RouteKey route, std::string_view queues,
-                                      Message message, const Source& source,
-                                      SharedPayload*& shared);
-  const char* plain_reply() const { return prefixed_reply_.data() + subject::kGatewayPrefixBytes; }
+  [[gnu::noinline]] void SendWithOtherReply(subject::RouteKey route, std::string_view queues,
+                                            Message message, const Source& source,
+                                            SharedPayload*& shared);
   [[gnu::noinline]] size_t PlaceAmongMany(subject::RouteKey route);
   void OnOrTo(unsigned shard, const HoldRecord& record);
 
@@ -83,7 +84,8 @@ class PeerFanout {
   size_t targets_used_ = 0;  // of them; the rest are kept for their strings
   static constexpr size_t kFewTargets = 8;
   absl::flat_hash_map<subject::RouteKey, size_t> places_;  // of the targets behind the first few
-  std::string_view prefixed_reply_;
+  const char* own_reply_ = nullptr;
+  std::string_view other_reply_;
   std::string renamed_;  // the subject of an imported message
 };
 

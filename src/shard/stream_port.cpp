@@ -20,6 +20,7 @@
 #include "shard/api_relay.h"
 #include "shard/open_store.h"
 #include "shard/shard.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::shard {
 namespace {
@@ -29,6 +30,13 @@ static_assert(config::kStreamShardsMax <= jetstream::Directory::kShardsMax);
 static_assert(config::kStreamShardsMax <= proto::kRaftShardsMax);
 
 static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
+
+// For a consumer of the same name in another cluster.
+bool IsAckForOthers(std::string_view subject, const Options& options) {
+  const subject::AckMark mark = subject::AckMarkOf(subject);
+  return mark != 0 &&
+         mark != subject::AckMarkOfDomain(subject::DomainOfCluster(options.gateway.name));
+}
 
 uint64_t DrawSeed() {
   std::random_device entropy;
@@ -454,6 +462,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   const bool is_client = !as_client_.empty() && as_client_.contains(number->second);
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
+  if (context_.gateway != nullptr && IsAckForOthers(message.subject, *context_.options)) return;
   const std::string_view subject =
       is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
   const bool is_from_hub = source.origin == delivery::Origin::kUplink;

@@ -34,6 +34,20 @@ def test_clients_use_another_region(stage, built_client, name, mix, regions, dom
     assert not domain or Visitor(east[0]).names() == []
 
 
+@pytest.mark.parametrize(("mix", "regions", "domain"), [
+    ("MM-M", ("east", "west"), ["west"]), ("MM-NN", ("east", "west"), ["west"]), ("MM-M", ("west",), [])], ids=str)
+def test_nats_py_reads_the_numbers_in_an_ack_subject_of_another_region(stage, built_client, mix, regions, domain):
+    python, main = built_client("python").argv()
+    east, west = start(stage, mix, only_in(*regions), entries=1).regions
+    home = Visitor(west[0])
+    home.add_stream("KV_K", "$KV.K.>", max_msgs_per_subject=1, allow_direct=True)
+    for key in "ab":
+        home.put("$KV.K." + key)
+    output = subprocess.run([python, main.with_name("watch.py"), f"nats://a:p@127.0.0.1:{east[-1].port}", *domain],
+                            check=True, text=True, stdout=subprocess.PIPE, timeout=60).stdout
+    assert output == "a b\n"
+
+
 def test_the_raft_of_nats_servers_passes_through_martlets(stage):
     """Only the first server of each region has inbound links, and that is a Martlet without JetStream."""
     top = only_in("store")

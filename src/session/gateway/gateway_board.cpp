@@ -7,6 +7,7 @@
 #include "session/gateway/gateway_announcer.h"
 #include "session/interest/local_interest.h"
 #include "session/shard_context.h"
+#include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 
 namespace martlet::session {
@@ -15,7 +16,7 @@ GatewayBoard::GatewayBoard(ShardContext& context, std::atomic<uint64_t>& listene
     : context_(context), listeners_(listeners) {
   const std::string cluster = subject::DomainOfCluster(context.options->gateway.name);
   domain_filters_ = {subject::QualifiedFilter("$JS.API.>", cluster),
-                     subject::QualifiedFilter("$JS.ACK.*.*.*.*.*.*.*", cluster)};
+                     subject::QualifiedFilter(subject::kShortAckFilter, cluster)};
   const std::string& domain = context.options->jetstream.domain;
   if (domain.empty() || domain == cluster) return;
   // The rest of a configured domain is ordinary interest.

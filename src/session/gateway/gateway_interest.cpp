@@ -6,6 +6,7 @@
 #include "session/departures.h"
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_session.h"
+#include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/subject.h"
 
@@ -15,6 +16,7 @@ GatewayInterest::GatewayInterest(GatewaySession& link)
     : link_(link),
       peer_(std::make_shared<delivery::GatewayPeer>()),
       domain_(subject::DomainOfCluster(link.role().cluster)) {
+  peer_->ack_mark = subject::AckMarkOfDomain(domain_);
   ShardContext& context = link.context();
   const subject::RouteKey key = context.NextRouteKey();
   wanted_ = Open(key, false);
@@ -53,6 +55,9 @@ void GatewayInterest::OnOperation(const proto::RouteOp& op, subject::AccountId a
          : interest.Remove(account, filter, op.queues);
   };
   change(*wanted_, op.subject);
+  if (op.subject.starts_with(subject::AckSubject::kRoot) &&
+      op.subject == subject::QualifiedFilter(subject::kShortAckFilter, domain_))
+    change(*qualified_, subject::kShortAckFilter);
   if (!subject::IsClusterScoped(op.subject)) return;
   const ShardContext& context = link_.context();
   const bool is_system = context.accounts[account].name == context.options->system_account;

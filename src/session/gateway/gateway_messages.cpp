@@ -142,7 +142,7 @@ void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId acco
   const Source source = SourceOf(message, op.queues);
   ReplyRouter& replies = context().gateway->replies;
   std::optional<ReplyRouter::Request> request;
-  if (subject::HasGatewayPrefix(op.reply)) request.emplace(replies, message, op.reply);
+  if (ReplyRouter::IsSpecial(op.reply)) request.emplace(replies, message, op.reply);
   if (subject::HasGatewayPrefix(op.subject)) return replies.Return(message, source);
 
   if (!own_domain_.empty() &&

@@ -1,5 +1,6 @@
 #include "session/gateway/reply_router.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "delivery/gateway_choice.h"
 #include "session/departures.h"
 #include "session/shard_context.h"
+#include "subject/ack_mark.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -60,15 +62,41 @@ subject::RouteKey ReplyRouter::RouteTo(std::string_view server_hash, subject::Ac
 
 // Requests ---------------------------------------------------------------------------------------
 
-ReplyRouter::Request::Request(ReplyRouter& router, const Message& message,
-                              std::string_view prefixed)
-    : context_(router.context_) {
-  prefixed = prefixed.substr(0, subject::kGatewayPrefixBytes + message.reply.size());
-  router.Await(message.account, prefixed);
-  context_.delivery->peers().set_prefixed_reply(prefixed);
+bool ReplyRouter::IsSpecial(std::string_view reply) {
+  return subject::HasGatewayPrefix(reply) || reply.starts_with(subject::AckSubject::kRoot);
 }
 
-ReplyRouter::Request::~Request() { context_.delivery->peers().set_prefixed_reply({}); }
+ReplyRouter::Request::Request(ReplyRouter& router, Message& message, std::string_view on_wire)
+    : context_(router.context_) {
+  const std::string_view prefix =
+      on_wire.substr(0, subject::HasGatewayPrefix(on_wire) ? subject::kGatewayPrefixBytes : 0);
+  on_wire = on_wire.substr(0, prefix.size() + message.reply.size());
+  const std::string_view own = router.ShortenAck(message.account, prefix, message.reply)
+                                   ? std::string_view(router.short_ack_)
+                                   : on_wire;
+  message.reply = own.substr(prefix.size());
+  if (!prefix.empty()) router.Await(message.account, own);
+  if (message.reply.data() != on_wire.data())
+    context_.delivery->peers().SetReplyForServers(message.reply.data(), on_wire);
+}
+
+ReplyRouter::Request::~Request() { context_.delivery->peers().SetReplyForServers(nullptr, {}); }
+
+bool ReplyRouter::ShortenAck(subject::AccountId account, std::string_view prefix,
+                             std::string_view reply) {
+  const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(reply);
+  if (!ack || ack->cluster.empty()) return false;
+  subject::AppendMarkedAck(*ack, subject::AckMarkOfDomain(ack->cluster), short_ack_.assign(prefix));
+  // A namesake on a nats-server or a leaf node would not heed the mark.
+  const subject::MatchResult& match =
+      context_.cache.MatchOnce(account, std::string_view(short_ack_).substr(prefix.size()));
+  const auto is_unsafe = [](const subject::Filter* one) {
+    const bool heeds = one->leaf() != nullptr ? delivery::IsOfGateway(*one) : one->rank() != 0;
+    return !heeds && one->text().starts_with(subject::AckSubject::kRoot);
+  };
+  return std::ranges::none_of(match.remote, is_unsafe) &&
+         std::ranges::none_of(match.leaves, is_unsafe);
+}
 
 // As interest in the index, it serves every responder: clients, streams and imports.
 void ReplyRouter::Await(subject::AccountId account, std::string_view prefixed) {

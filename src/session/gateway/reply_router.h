@@ -31,11 +31,14 @@ class ReplyRouter {
   /// Null: there is no outbound link to the cluster with that hash. Valid until the next call.
   const LinkDirectory::Entry* FindCluster(std::string_view hash);
 
-  /// While it lives, the message is being delivered, and keeps its prefix for other servers.
+  /// Whether a message with this reply on the wire needs a Request.
+  static bool IsSpecial(std::string_view reply);
+  /// While it lives, the message is being delivered. Other servers get its reply as it has come,
+  /// and receivers here without the prefix, and an ack subject in the short form.
   class Request {
    public:
-    /// `prefixed` begins with the prefix and the message's reply, and they share that memory.
-    Request(ReplyRouter& router, const Message& message, std::string_view prefixed);
+    /// The message's reply is a part of `on_wire`.
+    Request(ReplyRouter& router, Message& message, std::string_view on_wire);
     ~Request();
     Request(const Request&) = delete;
     Request& operator=(const Request&) = delete;
@@ -57,6 +60,7 @@ class ReplyRouter {
 
  private:
   void Await(subject::AccountId account, std::string_view prefixed);
+  bool ShortenAck(subject::AccountId account, std::string_view prefix, std::string_view reply);
   void End(const leaf::GatewayReplies::Reply& reply);
   void EndOld();
   subject::RouteKey RouteTo(std::string_view server_hash, subject::AccountId account);
@@ -70,6 +74,7 @@ class ReplyRouter {
   std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;  // by prefix
   std::vector<std::pair<subject::AccountId, std::string>> imported_;
   std::string key_;
+  std::string short_ack_;  // of the present Request, behind its prefix
   base::Timer timer_ = base::Timer::Bind<&ReplyRouter::EndOld>(this);
 };
 

@@ -8,6 +8,7 @@
 #include "leaf/domains.h"
 #include "session/interest/leaf_traffic.h"
 #include "session/interest/local_interest.h"
+#include "subject/ack_mark.h"
 #include "subject/domain.h"
 
 namespace martlet::session {
@@ -94,8 +95,10 @@ void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
   Table* const table = Find(interest.account);
   if (table == nullptr || leaf::IsInDomainInterest(*context_.options, interest.subject)) return;
   leaf::Share share = interest.share;
-  if (share.holder == leaf::Holder::kGateway)
+  if (share.holder == leaf::Holder::kGateway) {
+    if (interest.subject == subject::kShortAckFilter) return;  // links get the long form
     share = {.holder = leaf::Holder::kRoute, .id = share.id};
+  }
   table->interest.Set(share, interest.subject, interest.queue, interest.weight);
 }
 

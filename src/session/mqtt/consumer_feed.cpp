@@ -12,6 +12,7 @@
 #include "session/mqtt/mqtt_sender.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/mqtt/session_feeds.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::session {
 namespace {
@@ -160,7 +161,9 @@ void ConsumerFeed::OnMessage(const BusMessage& message) {
     return;
   }
   if (at->consumer != name_) return;
-  if (ack_prefix_ != at->prefix) ack_prefix_ = at->prefix;
+  const bool is_marked = message.reply[at->prefix.size()] == '0';
+  if (const std::string_view prefix = is_marked ? message.reply : at->prefix; ack_prefix_ != prefix)
+    ack_prefix_ = prefix;
   if (!is_shared()) return OnPushed(*at, message);
   largest_bytes_ = std::max(largest_bytes_, static_cast<uint32_t>(message.body.size()));
   if (!Offer(*at, message, true)) GiveBack(at->sequence, at->delivery);
@@ -221,12 +224,19 @@ bool ConsumerFeed::Offer(const mqtt::DeliveryInfo& at, const BusMessage& message
 
 // JetStream reads only the two sequences.
 std::string ConsumerFeed::AckSubject(uint64_t sequence, uint64_t delivery) const {
-  std::string subject;
-  subject.reserve(ack_prefix_.size() + 48);
-  subject.append(ack_prefix_).append("1");
-  mqtt::AppendToken(sequence, subject);
-  mqtt::AppendToken(delivery, subject);
-  return subject.append(".0.0");
+  const auto whole =
+      ack_prefix_.ends_with('.') ? std::nullopt : mqtt::ReadDeliveryInfo(ack_prefix_);
+  std::string ack;
+  ack.reserve(ack_prefix_.size() + 48);
+  ack.append(whole ? whole->prefix : std::string_view(ack_prefix_)).append("1");
+  mqtt::AppendToken(sequence, ack);
+  mqtt::AppendToken(delivery, ack);
+  ack.append(".0.0");
+  const auto parts = whole ? subject::AckSubject::Parse(ack) : std::nullopt;
+  if (!parts) return ack;
+  std::string marked;
+  subject::AppendMarkedAck(*parts, subject::AckMarkOf(ack_prefix_), marked);
+  return marked;
 }
 
 void ConsumerFeed::Signal(uint64_t sequence, uint64_t delivery, std::string_view body) const {

@@ -86,6 +86,7 @@ class ConsumerFeed {
   const std::string name_;
   const std::string deliver_subject_;
   const unsigned id_range_;
+  // Up to the numbers; all of an ack subject from another cluster, whose numbers have its mark.
   std::string ack_prefix_;
   mqtt::FilterOptions options_;
   mqtt::ConsumerPosition position_;

@@ -212,7 +212,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
   };
   count(message);
   if (context().gateway != nullptr &&
-      (subject::HasGatewayPrefix(op.subject) || subject::HasGatewayPrefix(op.reply))) [[unlikely]]
+      (subject::HasGatewayPrefix(op.subject) || ReplyRouter::IsSpecial(op.reply))) [[unlikely]]
     return OnPrefixed(op, message, queues);
   const subject::MatchResult& match = MatchInline(context().cache, message, memo);
   SplitTraced(
@@ -242,11 +242,12 @@ void RouteSession::OnMessage(const RouteOp& op) {
   }
 }
 
-// A request from another cluster, or the response to one from this server.
-void RouteSession::OnPrefixed(const RouteOp& op, const Message& message, std::string_view queues) {
+// A request or a delivery that may be from another cluster, or the response to one from this
+// server.
+void RouteSession::OnPrefixed(const RouteOp& op, Message message, std::string_view queues) {
   ReplyRouter& replies = context().gateway->replies;
   std::optional<ReplyRouter::Request> request;
-  if (subject::HasGatewayPrefix(op.reply)) request.emplace(replies, message, op.reply);
+  if (ReplyRouter::IsSpecial(op.reply)) request.emplace(replies, message, op.reply);
   if (subject::HasGatewayPrefix(op.subject)) {
     const Origin origin = TakeMark(kForClientsOnly, queues)
                               ? Origin::kRoute.With(Origin::kIsForClientsOnly)

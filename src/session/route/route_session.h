@@ -138,8 +138,8 @@ class RouteSession final : public delivery::RouteRecipient {
   [[gnu::cold, gnu::noinline]] void OnTraced(const Message& message,
                                              const proto::TraceRequest& request,
                                              std::string_view queues);
-  [[gnu::cold, gnu::noinline]] void OnPrefixed(const proto::RouteOp& op, const Message& message,
-                                               std::string_view queues);
+  [[gnu::noinline]] void OnPrefixed(const proto::RouteOp& op, Message message,
+                                    std::string_view queues);
   void EnterDirectory();
   void OnConnect(std::string_view text);
   void OnInfo(std::string_view text);

@@ -92,7 +92,8 @@ def test_an_ack_leaves_the_pending_message_of_a_namesake(stage):
         home.add_consumer("S", "c", ack_wait=600 * 10**9)
         home.put(subject)
     of_east, of_west, of_north = homes[0].pull("S", "c"), Visitor(east, "west").pull("S", "c"), homes[2].pull("S", "c")
-    assert of_west.reply.startswith("$JS.ACK.west._.S.c.1.1.1.")
+    tokens = of_west.reply.split(".")
+    assert (len(tokens), tokens[:4], [int(one) for one in tokens[4:7]]) == (9, ["$JS", "ACK", "S", "c"], [1, 1, 1])
     homes[0].insist(of_east.reply, b"+ACK")
     # These requests follow the ack on the same links.
     assert [Visitor(east, name).progress("S", "c")[2] for name in ("east", "west", "north")] == [0, 1, 1]

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "route.h"
 #include "session/gateway/cluster_interest.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::session {
 namespace {
@@ -134,7 +135,14 @@ TEST_F(GatewayTest, TheJetStreamOfANatsServerIsReachedOnlyByItsClustersName) {
   Client& client = world().Connect(0);
   Feed(client, "SUB in 1\r\n");
   Feed(Inbound("B", kOwnStreams), "RMSG $G in $JS.ACK.S.c.1.2.3.4.5@s 0\r\n\r\n");
-  EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.5 0\r\n\r\n");
+  std::string marked;
+  subject::AppendMarkedAck({.rest = "S.c.1.2.3.4.5"}, subject::AckMarkOfDomain("B"), marked);
+  EXPECT_EQ(client.Take(), "MSG s 1 " + marked + " 0\r\n\r\n");
+  Gateway& namesake = Outbound("C");
+  Feed(namesake, "RS+ $G $JS.ACK.S.c.*.*.*.*.*\r\n");
+  Feed(client, "PUB " + marked + " 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G $JS.ACK.S.c.1.2.3.4.5 0\r\n\r\n");
+  EXPECT_EQ(namesake.Take(), "");
   Feed(client, "PUB $JS.ACK.S.c.9.9.9.9.9 0\r\n\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.c 0\r\n\r\n");
   EXPECT_EQ(out.Take(), "");
   Feed(client,
@@ -142,6 +150,33 @@ TEST_F(GatewayTest, TheJetStreamOfANatsServerIsReachedOnlyByItsClustersName) {
   EXPECT_EQ(
       out.Take(),
       "RMSG $G $JS.ACK.S.c.1.2.3.4.5 0\r\n\r\nRMSG $G $JS.API.CONSUMER.MSG.NEXT.S.c 0\r\n\r\n");
+}
+
+TEST_F(GatewayTest, AnAckKeepsTheLongFormForRoutesAndBesideANamesakeOnANatsServer) {
+  Route route(world().context(0), 50);
+  route.session.Register(Unpooled());
+  Client& client = world().Connect(0);
+  Feed(client, "SUB in 1\r\n");
+  Feed(route, "RS+ $G in\r\n");
+  route.Take();
+  Gateway& link = Inbound("B");
+  const std::string line = "RMSG $G in $JS.ACK.B._.S.c.1.2.3.4.0@s 0\r\n\r\n";
+  Feed(link, line);
+  EXPECT_EQ(route.Take(), line);
+  EXPECT_TRUE(client.Take().starts_with("MSG s 1 $JS.ACK.S.c.0"));
+  Feed(route, "RS+ $G $JS.ACK.S.c.*.*.*.*.*\r\n");
+  Feed(link, line);
+  EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.0 0\r\n\r\n");
+}
+
+TEST(AckMark, ItChangesNoNumber) {
+  std::string marked, plain;
+  subject::AppendMarkedAck({.rest = "0S.0.1.0.30.4.0"}, 0x20131, marked);
+  EXPECT_EQ(marked, "$JS.ACK.0S.0.01.0000.030.4.000");
+  EXPECT_EQ(subject::AckMarkOf(marked), 0x20131U);
+  subject::AppendMarkedAck({.rest = std::string_view(marked).substr(8)}, 0, plain);
+  EXPECT_EQ(plain, "$JS.ACK.0S.0.1.0.30.4.0");
+  EXPECT_EQ(subject::AckMarkOf(plain), 0U);
 }
 
 TEST_F(GatewayTest, ANatsServerReachesThisJetStreamOnlyByTheClustersName) {

@@ -1,0 +1,64 @@
+// Names a cluster in an ack subject of the short form. Pure.
+//
+// Some client libraries take the numbers from fixed places, and fail on the long form. Leading
+// zeros change no number and no place, and permissions for the short form keep matching.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/hash.h"
+#include "subject/cluster_scope.h"
+
+namespace martlet::subject {
+
+/// Four bits for each of the five numbers of an ack subject: how many zeros stand in front of it.
+/// 0: it has no mark. Clients hold such subjects across upgrades, so the function must stay.
+using AckMark = uint32_t;
+
+inline AckMark AckMarkOfDomain(std::string_view domain) {
+  return (static_cast<AckMark>(base::HashBytes(domain, 0)) & 0x77777U) + 1;
+}
+
+/// Calls `each(front, zeros, rest)` for the numbers of an AckSubject::rest. The first has the names
+/// of the stream and the consumer in front.
+template <class Each>
+void ForEachAckNumber(std::string_view rest, Each each) {
+  size_t start = rest.find('.', rest.find('.') + 1) + 1;
+  for (std::string_view front = rest.substr(0, start); start != 0; front = ".") {
+    const size_t end = rest.find('.', start);
+    const std::string_view number = rest.substr(start, end - start);
+    const size_t zeros =
+        number.empty() ? 0 : std::min(number.find_first_not_of('0'), number.size() - 1);
+    each(front, zeros, number.substr(zeros));
+    start = end + 1;
+  }
+}
+
+inline AckMark AckMarkOf(std::string_view subject) {
+  const std::optional<AckSubject> ack = AckSubject::Parse(subject);
+  if (!ack || ack->is_long) return 0;
+  AckMark mark = 0;
+  unsigned shift = 0;
+  ForEachAckNumber(ack->rest, [&](std::string_view, size_t zeros, std::string_view) {
+    mark |= static_cast<AckMark>(std::min<size_t>(zeros, 15)) << shift;
+    shift += 4;
+  });
+  return mark;
+}
+
+/// Appends the short form with that mark in place of any other.
+inline void AppendMarkedAck(const AckSubject& ack, AckMark mark, std::string& out) {
+  out.append(AckSubject::kRoot);
+  ForEachAckNumber(ack.rest, [&](std::string_view front, size_t, std::string_view number) {
+    out.append(front).append(mark & 15U, '0').append(number);
+    mark >>= 4U;
+  });
+}
+
+/// For all acks of the short form.
+inline constexpr std::string_view kShortAckFilter = "$JS.ACK.*.*.*.*.*.*.*";
+
+}  // namespace martlet::subject
