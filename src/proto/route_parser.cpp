@@ -91,7 +91,10 @@ bool RouteParser::TakePlainMessage(const RouteParserLimits& limits, RouteOp& op)
   RouteLine line(in.data());
   if (!ScanRouteLine(in, line, limits.is_leaf_link)) return false;
   if (line.argument.size() > limits.control_line_bytes_max) return false;
-  op = RouteOp();
+  // One by one, because GCC clears a whole RouteOp with `rep stos`, and then copies it.
+  op.has_queue = false;
+  op.origin = op.account = op.reply = op.queues = op.header_size_text = {};
+  op.weight = op.header_bytes = 0;
   op.kind = line.kind;
   op.argument = line.argument;
   uint32_t payload_bytes = 0;
