@@ -14,12 +14,16 @@
 
 namespace martlet::subject {
 
-/// Four bits for each of the five numbers of an ack subject: how many zeros stand in front of it.
+/// Five bits for each of the five numbers of an ack subject: how many zeros stand in front of it.
 /// 0: it has no mark. Clients hold such subjects across upgrades, so the function must stay.
 using AckMark = uint32_t;
+inline constexpr unsigned kAckMarkBits = 5;
+inline constexpr AckMark kAckZerosMax = (1U << kAckMarkBits) - 1;
 
+/// The third and the last number get no zeros, because clients compare those as text.
 inline AckMark AckMarkOfDomain(std::string_view domain) {
-  return (static_cast<AckMark>(base::HashBytes(domain, 0)) & 0x77777U) + 1;
+  constexpr AckMark kUsed = 15U | 15U << kAckMarkBits | 15U << 3 * kAckMarkBits;
+  return (static_cast<AckMark>(base::HashBytes(domain, 0)) & kUsed) + 1;
 }
 
 /// Calls `each(front, zeros, rest)` for the numbers of an AckSubject::rest. The first has the names
@@ -43,8 +47,8 @@ inline AckMark AckMarkOf(std::string_view subject) {
   AckMark mark = 0;
   unsigned shift = 0;
   ForEachAckNumber(ack->rest, [&](std::string_view, size_t zeros, std::string_view) {
-    mark |= static_cast<AckMark>(std::min<size_t>(zeros, 15)) << shift;
-    shift += 4;
+    mark |= static_cast<AckMark>(std::min<size_t>(zeros, kAckZerosMax)) << shift;
+    shift += kAckMarkBits;
   });
   return mark;
 }
@@ -53,8 +57,8 @@ inline AckMark AckMarkOf(std::string_view subject) {
 inline void AppendMarkedAck(const AckSubject& ack, AckMark mark, std::string& out) {
   out.append(AckSubject::kRoot);
   ForEachAckNumber(ack.rest, [&](std::string_view front, size_t, std::string_view number) {
-    out.append(front).append(mark & 15U, '0').append(number);
-    mark >>= 4U;
+    out.append(front).append(mark & kAckZerosMax, '0').append(number);
+    mark >>= kAckMarkBits;
   });
 }
 

@@ -38,7 +38,9 @@ ReplyRouter::ReplyRouter(ShardContext& context, const LinkDirectory& directory)
     : context_(context),
       directory_(directory),
       own_prefix_("_GR_." + HashOf(context.options->gateway.name) + "." +
-                  HashOf(context.settings->info.server_id) + ".") {}
+                  HashOf(context.settings->info.server_id) + "."),
+      own_mark_(subject::AckMarkOfDomain(subject::DomainOfCluster(context.options->gateway.name))) {
+}
 
 std::string ReplyRouter::HashOf(std::string_view name) {
   return auth::ShortHash(name).substr(0, kReplyHashBytes);
@@ -86,7 +88,13 @@ bool ReplyRouter::ShortenAck(subject::AccountId account, std::string_view prefix
                              std::string_view reply) {
   const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(reply);
   if (!ack || ack->cluster.empty()) return false;
-  subject::AppendMarkedAck(*ack, subject::AckMarkOfDomain(ack->cluster), short_ack_.assign(prefix));
+  const subject::AckMark mark = subject::AckMarkOfDomain(ack->cluster);
+  const auto has_it = [mark](const LinkDirectory::Entry& link) {
+    return link.gateway != nullptr && link.gateway->ack_mark == mark;
+  };
+  if (std::ranges::count_if(directory_.Read(links_), has_it) + (mark == own_mark_ ? 1 : 0) > 1)
+    return false;
+  subject::AppendMarkedAck(*ack, mark, short_ack_.assign(prefix));
   // A namesake on a nats-server or a leaf node would not heed the mark.
   const subject::MatchResult& match =
       context_.cache.MatchOnce(account, std::string_view(short_ack_).substr(prefix.size()));

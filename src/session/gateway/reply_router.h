@@ -70,6 +70,7 @@ class ReplyRouter {
   const LinkDirectory& directory_;
   LinkDirectory::Copy links_;
   const std::string own_prefix_;
+  const uint32_t own_mark_;       // see subject/ack_mark.h
   leaf::GatewayReplies replies_;  // each with its account's bytes at the end
   std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;  // by prefix
   std::vector<std::pair<subject::AccountId, std::string>> imported_;

@@ -169,11 +169,32 @@ TEST_F(GatewayTest, AnAckKeepsTheLongFormForRoutesAndBesideANamesakeOnANatsServe
   EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.0 0\r\n\r\n");
 }
 
+TEST(AckMark, NumbersThatClientsCompareAsTextGetNoZeros) {
+  for (int name = 0; name < 100; ++name) {
+    std::string marked;
+    subject::AppendMarkedAck({.rest = "S.c.1.2.3.4.0"},
+                             subject::AckMarkOfDomain(std::to_string(name)), marked);
+    EXPECT_TRUE(marked.find("2.3.") != marked.npos && marked.ends_with("4.0")) << marked;
+  }
+}
+
+TEST_F(GatewayTest, ClustersWithTheSameMarkKeepTheLongForm) {
+  int twin = 0;
+  while (subject::AckMarkOfDomain(std::to_string(twin)) != subject::AckMarkOfDomain("B")) ++twin;
+  Outbound("B");
+  Outbound(std::to_string(twin));
+  Client& client = world().Connect(0);
+  Feed(client, "SUB in 1\r\n");
+  Feed(Inbound("B"), "RMSG $G in $JS.ACK.B._.S.c.1.2.3.4.0@s 0\r\n\r\n");
+  EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.0 0\r\n\r\n");
+}
+
 TEST(AckMark, ItChangesNoNumber) {
+  constexpr subject::AckMark kMark = 1U | 3U << 5U | 1U << 10U | 2U << 20U;
   std::string marked, plain;
-  subject::AppendMarkedAck({.rest = "0S.0.1.0.30.4.0"}, 0x20131, marked);
+  subject::AppendMarkedAck({.rest = "0S.0.1.0.30.4.0"}, kMark, marked);
   EXPECT_EQ(marked, "$JS.ACK.0S.0.01.0000.030.4.000");
-  EXPECT_EQ(subject::AckMarkOf(marked), 0x20131U);
+  EXPECT_EQ(subject::AckMarkOf(marked), kMark);
   subject::AppendMarkedAck({.rest = std::string_view(marked).substr(8)}, 0, plain);
   EXPECT_EQ(plain, "$JS.ACK.0S.0.1.0.30.4.0");
   EXPECT_EQ(subject::AckMarkOf(plain), 0U);
