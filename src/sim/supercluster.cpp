@@ -224,7 +224,8 @@ class Supercluster {
       }
       result_.interest_lines += inbound * wanted.size();
       for (const auto& [account, subject] : wanted)
-        result_.interest_bytes += inbound * ("RS+ " + account + " " + subject + "\r\n").size();
+        result_.interest_bytes +=
+            inbound * (std::string_view("RS+  \r\n").size() + account.size() + subject.size());
     }
   }
 
