@@ -372,7 +372,7 @@ def test_streams_migrate(stage, martlet, mix):
     assert (old.names(), new.names()) == (["STAYS"], ["KV_b", "Q", "S"])
     assert old.put("s")["seq"] == 12
     visitor = Visitor(east, "west")
-    assert [visitor.pull(stream, "c").reply.split(".")[7] for stream in "SQ"] == ["2", "2"]
+    assert [int(visitor.pull(stream, "c").reply.split(".")[-4]) for stream in "SQ"] == [2, 2]
     assert visitor.insist("$JS.west.API.DIRECT.GET.KV_b.$KV.b.key").body == b"value"
 
 
