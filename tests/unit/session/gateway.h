@@ -9,6 +9,7 @@
 
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_session.h"
+#include "session/system/system_requests.h"
 #include "world.h"
 
 namespace martlet::session {
@@ -65,6 +66,7 @@ class GatewayWorld {
     for (unsigned shard = 0; shard < kShards; ++shard) {
       contexts_[shard]->replies.Close();
       world_.context(shard).gateway = nullptr;
+      FreeRequests(shard);
     }
   }
   GatewayWorld(const GatewayWorld&) = delete;
@@ -98,6 +100,16 @@ class GatewayWorld {
     options.gateway.name = "A";
     options.gateway.port = 7222;
     return options;
+  }
+  // No control shard takes the request to greet a new cluster.
+  void FreeRequests(unsigned shard) {
+    Interconnect& rings = world_.context(shard).outbox.interconnect();
+    base::ByteRing& ring = rings.ring(shard, rings.control());
+    for (auto record = ring.Front(); record.data() != nullptr; record = ring.Front()) {
+      if (KindOf(record) == RecordKind::kSystemRequest)
+        delete DecodePlain<SystemRequestRecord>(record).request;
+      ring.Pop(record);
+    }
   }
   Gateway& Add(unsigned shard, bool is_outbound, const std::string& cluster,
                gateway::StreamTerms terms) {
