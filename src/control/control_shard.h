@@ -122,6 +122,8 @@ class ControlShard {
  private:
   friend Upgrader;
 
+  static constexpr char kServing[] = "READY=1\nSTATUS=Serving clients";
+
   void Turn();
   bool ended() const;
   void Wait();

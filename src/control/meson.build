@@ -8,6 +8,7 @@ control_sources = files(
   'cluster_port.cpp',
   'connector.cpp',
   'control_shard.cpp',
+  'control_shard_reload.cpp',
   'gateway_port.cpp',
   'handover.cpp',
   'inquiries.cpp',
