@@ -37,6 +37,8 @@ struct Totals {
   Number messages{0};
   Number requests{0};  // to the API
   Number errors{0};
+  Number dead_letters{0};          // copies that another stream has stored
+  Number dropped_dead_letters{0};  // dying messages that were removed without one
 };
 
 /// Streams with the same number of replicas are a tier.

@@ -75,6 +75,12 @@ void Consumer::FillRow(ConsumerRow& row) const {
   row.waiting = config_.is_push() ? 0 : pull_.waiting();
   row.delivered_at_ns = acks_.delivered_at_ns();
   row.acked_at_ns = acks_.acked_at_ns();
+  row.max_ack_pending = config_.max_ack_pending;
+  row.max_deliver = config_.max_deliver;
+  row.ack_wait_ns = config_.ack_wait_ns;
+  row.is_push = config_.is_push();
+  row.is_bound = config_.is_push() && push_.bound();
+  row.is_paused = pause_until_ns_ > context_.now();
 }
 
 void Consumer::WriteInfo(json::Writer& json) {

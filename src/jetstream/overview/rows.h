@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,29 @@ namespace martlet::jetstream {
 
 class Cluster;
 struct Assignment;
+
+/// Of a consumer with `martlet.order_by`.
+struct OrderRow {
+  std::string by;       // the value of that key
+  uint64_t held = 0;    // messages that wait for their key; ConsumerRow::undelivered includes them
+  uint64_t window = 0;  // with so many held, the consumer reads no further
+  uint64_t keys = 0;    // that have an unfinished message
+  // The key with the most held messages, at most a second ago. Publishers choose its text.
+  std::string largest_key;
+  uint64_t largest_held = 0;
+  uint64_t blocking_sequence = 0;    // its oldest unfinished message
+  uint64_t blocking_deliveries = 0;  // of that one
+};
+
+/// Of a consumer with `martlet.dead_letter`, or with dying messages.
+struct DeadLetterRow {
+  std::string on;        // the value of that key; empty: it was removed
+  uint64_t dying = 0;    // ConsumerRow::unacknowledged includes them
+  uint64_t stored = 0;   // copies, since this server has run the consumer
+  uint64_t dropped = 0;  // likewise: dying messages that were removed before their copy was stored
+  std::string error;     // why a copy of a dying message has failed; empty: none has
+  int64_t failing_since_ns = 0;
+};
 
 struct ConsumerRow {
   std::string name;
@@ -25,6 +49,14 @@ struct ConsumerRow {
   uint64_t waiting = 0;
   int64_t delivered_at_ns = 0;  // 0: never
   int64_t acked_at_ns = 0;
+  int64_t max_ack_pending = 0;  // 0 or less: no limit
+  int64_t max_deliver = 0;      // likewise
+  int64_t ack_wait_ns = 0;
+  bool is_push = false;
+  bool is_bound = false;  // a push consumer has a subscriber
+  bool is_paused = false;
+  std::optional<OrderRow> order;
+  std::optional<DeadLetterRow> dead_letters;
 
   uint64_t lag() const { return undelivered + unacknowledged; }
 };
