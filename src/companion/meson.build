@@ -8,6 +8,7 @@ if get_option('companion')
   subdir('report')
   subdir('compare')
   subdir('migrate')
+  subdir('redrive')
   subdir('rollout')
   subdir('cli')
 endif

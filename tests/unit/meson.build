@@ -45,6 +45,7 @@ if get_option('pure_tests')
     subdir('companion/report')
     subdir('companion/compare')
     subdir('companion/migrate')
+    subdir('companion/redrive')
     subdir('companion/cli')
   endif
 endif

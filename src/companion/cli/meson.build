@@ -27,6 +27,8 @@ cli_lib = static_library('cli',
   'migrate_command.cpp',
   'program.cpp',
   'pub_command.cpp',
+  'redrive_api.cpp',
+  'redrive_command.cpp',
   'reply_command.cpp',
   'req_command.cpp',
   'requests.cpp',
@@ -41,6 +43,6 @@ cli_lib = static_library('cli',
   'tune_command.cpp',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two.
-  override_options: cold_options + ['unity_size=21'],
-  dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
+  override_options: cold_options + ['unity_size=22'],
+  dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, redrive_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, config_dep, ops_dep, migrate_dep, redrive_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])

@@ -113,12 +113,16 @@ void Session::Unsubscribe(uint64_t sid, uint64_t max) {
 
 absl::Status Session::Publish(std::string_view subject, std::string_view reply,
                               const std::vector<Header>& headers, std::string_view payload) {
+  return PublishBlock(subject, reply, HeaderBlock(headers), payload);
+}
+
+absl::Status Session::PublishBlock(std::string_view subject, std::string_view reply,
+                                   std::string_view block, std::string_view payload) {
   const proto::ServerInfo& server = connection_->server();
   if (!IsPlainSubject(subject) || (!reply.empty() && !IsPlainSubject(reply))) {
     return absl::InvalidArgumentError("invalid subject " +
                                       base::GoQuote(IsPlainSubject(subject) ? reply : subject));
   }
-  const std::string block = HeaderBlock(headers);
   if (!block.empty() && !server.headers) {
     return absl::UnimplementedError("the server does not support headers");
   }
@@ -232,7 +236,10 @@ void Session::Count(uint64_t sid) {
 
 void Session::OnPong(client::Connection&, uint64_t number) { pongs_ = number; }
 
-void Session::OnError(client::Connection&, std::string_view text) { complaint_ = text; }
+void Session::OnError(client::Connection&, std::string_view text) {
+  complaint_ = text;
+  if (errors_.size() < kErrorsMax) errors_.emplace_back(text);
+}
 
 void Session::OnClosed(client::Connection&, const absl::Status& why) {
   const absl::Status reason = why.ok() ? absl::UnavailableError("the server does not answer") : why;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <absl/status/statusor.h>
@@ -35,6 +36,7 @@ struct Received {
 class Session final : client::Connection::Handler {
  public:
   static constexpr size_t kQueuedMax = size_t{1} << 19;  // nats.go's limit for a subscription
+  static constexpr size_t kErrorsMax = 1024;
   /// What happens after a lost connection: an error from the next call, or unlimited attempts to
   /// reconnect.
   enum class WhenLost : uint8_t { kFail, kReconnect };
@@ -59,9 +61,14 @@ class Session final : client::Connection::Handler {
   /// Queues a message. Returns an error if no server would accept it.
   absl::Status Publish(std::string_view subject, std::string_view reply,
                        const std::vector<Header>& headers, std::string_view payload);
+  /// The same with a whole header block, which is sent unchanged.
+  absl::Status PublishBlock(std::string_view subject, std::string_view reply,
+                            std::string_view block, std::string_view payload);
   /// Waits until the server has answered a PING after all output. Returns the errors that it has
   /// sent since the last call.
   absl::Status Flush();
+  /// The first kErrorsMax errors that the server has sent since the last call, one by one.
+  std::vector<std::string> TakeErrors() { return std::exchange(errors_, {}); }
 
   /// Returns the next message. Waits at most until the monotonic time `deadline_ns`. Returns
   /// nothing after the deadline, an interrupt, or the loss of the connection; see lost().
@@ -114,6 +121,7 @@ class Session final : client::Connection::Handler {
   uint64_t attempts_ = 0;  // since the last successful connection
   uint64_t next_attempt_ns_ = 0;
   std::string complaint_;  // error from the server since the last Flush()
+  std::vector<std::string> errors_;
   absl::Status lost_;
 };
 

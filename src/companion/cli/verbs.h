@@ -1,6 +1,8 @@
 // The everyday verbs, with the arguments and the output of the `nats` command.
 #pragma once
 
+#include <string>
+
 #include "companion/cli/cli11.h"
 #include "companion/cli/program.h"
 
@@ -12,6 +14,8 @@ void AddSubCommand(CLI::App& app, Program& program);
 void AddReqCommand(CLI::App& app, Program& program);
 void AddReplyCommand(CLI::App& app, Program& program);
 void AddStreamCommands(CLI::App& app, Program& program);
+/// `domain` is where the parser puts --js-domain.
+void AddRedriveCommand(CLI::App& stream, Program& program, const std::string& domain);
 void AddConsumerCommands(CLI::App& app, Program& program);
 void AddRttCommand(CLI::App& app, Program& program);
 void AddClusterCommand(CLI::App& app, Program& program);

@@ -1,0 +1,55 @@
+// The requests of `martlet stream redrive`, on a connection that is made anew when it is lost.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "companion/cli/connection_flags.h"
+#include "companion/cli/session.h"
+#include "companion/redrive/api.h"
+
+namespace martlet::cli {
+
+/// Requests are repeated until none was answered for `wait`; after an interrupt, for the timeout of
+/// the connection.
+class RedriveApi final : public redrive::Api {
+ public:
+  RedriveApi(ConnectionFlags flags, std::chrono::nanoseconds wait)
+      : flags_(std::move(flags)), wait_(wait) {}
+
+  /// Connects to the first server that accepts, unless there is a connection.
+  absl::Status Connect();
+
+  std::vector<redrive::Answer> AskAll(const std::vector<redrive::Request>& requests) override;
+  bool IsInterrupted() override;
+
+ private:
+  /// One call of AskAll(). A request keeps its reply subject, so a late answer counts too.
+  struct Exchange {
+    const std::vector<redrive::Request>& requests;
+    uint64_t first_number;
+    std::vector<redrive::Answer> answers;
+    std::vector<bool> is_awaited;
+    size_t awaited = 0;
+
+    bool IsOpen(size_t index) const { return absl::IsUnavailable(answers[index].status); }
+    void Settle(size_t index, redrive::Answer answer);
+  };
+
+  absl::Status Attempt(Exchange& exchange, size_t window);
+  absl::Status Await(Exchange& exchange);
+  void Take(const Received& reply, Exchange& exchange) const;
+
+  const ConnectionFlags flags_;
+  const std::chrono::nanoseconds wait_;
+  std::unique_ptr<Session> session_;
+  std::string inbox_;    // with its last dot
+  uint64_t number_ = 0;  // the next subject in the inbox
+  bool is_interrupted_ = false;
+};
+
+}  // namespace martlet::cli

@@ -1,0 +1,30 @@
+// The connection, as the steps of a redrive see it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "companion/redrive/answer.h"
+
+namespace martlet::redrive {
+
+struct Request {
+  std::string subject;
+  std::string body = {};
+  std::string headers = {};  // a whole block, or empty
+};
+
+class Api {
+ public:
+  /// Sends the requests in order without waiting for each, and returns their answers in that order.
+  /// Those without an answer are repeated, for a limited time, while servers or leaders are away.
+  /// A subject that the user may not publish to gives kPermissionDenied.
+  virtual std::vector<Answer> AskAll(const std::vector<Request>& requests) = 0;
+  /// Whether the user has asked to stop. AskAll() still works then, but waits less.
+  virtual bool IsInterrupted() = 0;
+
+ protected:
+  ~Api() = default;
+};
+
+}  // namespace martlet::redrive

@@ -1,0 +1,75 @@
+#include "companion/redrive/origin.h"
+
+#include <algorithm>
+
+#include "subject/subject.h"
+
+namespace martlet::redrive {
+namespace {
+
+// What a file store counts for a message with headers, besides its texts.
+constexpr size_t kRecordBytes = 34;
+
+// Empty if nothing is in the way.
+std::string ObstacleIn(const Answer& info) {
+  if (info.error == kStreamNotFound) return "does not exist";
+  if (!info.status.ok()) return "cannot be examined: " + std::string(info.status.message());
+  const client::Members& stream = info.body;
+  if (!stream.Text("config.mirror.name").empty()) return "is a mirror";
+  if (stream.IsTrue("config.sealed")) return "is sealed";
+  if (stream.IsTrue("config.no_ack")) return "does not acknowledge messages";
+  if (stream.Text("config.retention") == "interest" && stream.Number("state.consumer_count") == 0) {
+    return "has interest retention and no consumer";
+  }
+  return {};
+}
+
+std::string TransformedBy(const client::Members& stream) {
+  const std::string_view destination = stream.Text("config.subject_transform.dest");
+  std::string_view source = stream.Text("config.subject_transform.src");
+  if (source.empty()) source = ">";
+  return destination.empty() || destination == source ? "" : std::string(source);
+}
+
+}  // namespace
+
+void Origin::Update(const Answer& info) {
+  if (!obstacle_.ok()) return;
+  if (const std::string obstacle = ObstacleIn(info); !obstacle.empty()) {
+    obstacle_ = Because(obstacle);
+    return;
+  }
+  const client::Members& stream = info.body;
+  subjects_ = stream.List("config.subjects");
+  transformed_ = TransformedBy(stream);
+  messages_.max = stream.Number("config.max_msgs");
+  bytes_.max = stream.Number("config.max_bytes");
+  // Such a stream is always at its limit, and is meant to drop its history. It must only not drop
+  // what this redrive has sent. In a queue, the oldest message is unfinished work.
+  if (stream.Text("config.retention") == "limits" && stream.Text("config.discard") == "old") return;
+  messages_.used = std::max<int64_t>(stream.Number("state.messages"), 0);
+  bytes_.used = std::max<int64_t>(stream.Number("state.bytes"), 0);
+}
+
+absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
+  if (!obstacle_.ok()) return obstacle_;
+  const auto matches = [&](const std::string& filter) {
+    return !filter.empty() && subject::Matches(filter, letter.subject);
+  };
+  if (std::ranges::none_of(subjects_, matches)) return Because("does not listen on the subject");
+  // The copy has the subject as it was stored, and the one that was published is not known.
+  if (matches(transformed_)) return Because("would transform the subject again");
+  const auto bytes = static_cast<int64_t>(kRecordBytes + letter.subject.size() +
+                                          letter.headers.size() + body_bytes);
+  if (bytes_.max > 0 && bytes > bytes_.max) return Because("is smaller than the message");
+  if (!messages_.Allows(1) || !bytes_.Allows(bytes)) return obstacle_ = Because("is full");
+  ++messages_.used;
+  bytes_.used += bytes;
+  return absl::OkStatus();
+}
+
+absl::Status Origin::Because(const std::string& what) const {
+  return absl::FailedPreconditionError("stream " + name_ + " " + what);
+}
+
+}  // namespace martlet::redrive

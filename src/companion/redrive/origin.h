@@ -1,0 +1,49 @@
+// Decides whether the stream that a dead letter came from can take it back. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <absl/status/status.h>
+
+#include "companion/redrive/answer.h"
+#include "companion/redrive/dead_letter.h"
+
+namespace martlet::redrive {
+
+/// What one redrive knows about one stream.
+///
+/// Invariants: a stream that was found full or unusable stays so, because later messages would
+///             otherwise overtake those that were skipped.
+class Origin {
+ public:
+  explicit Origin(std::string name) : name_(std::move(name)) {}
+
+  /// Takes an answer to STREAM.INFO. REQUIRES: it reflects all messages that were admitted before.
+  void Update(const Answer& info);
+  /// Counts the message against the stream's limits, or returns why it must not be published.
+  absl::Status Admit(const DeadLetter& letter, size_t body_bytes);
+
+  bool is_usable() const { return obstacle_.ok(); }
+
+ private:
+  struct Limit {
+    int64_t max = 0;  // not positive: none
+    int64_t used = 0;
+
+    bool Allows(int64_t more) const { return max <= 0 || more <= max - used; }
+  };
+
+  absl::Status Because(const std::string& what) const;
+
+  std::string name_;
+  absl::Status obstacle_;
+  std::vector<std::string> subjects_;
+  std::string transformed_;  // the filter of subjects that it changes; empty: none
+  Limit messages_;
+  Limit bytes_;
+};
+
+}  // namespace martlet::redrive

@@ -1,0 +1,209 @@
+#include "companion/redrive/redrive.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include <absl/strings/str_cat.h>
+
+#include "companion/redrive/copy_reader.h"
+#include "companion/redrive/dead_letter.h"
+#include "companion/redrive/origin.h"
+#include "subject/subject.h"
+
+namespace martlet::redrive {
+namespace {
+
+absl::Status Within(const std::string& context, const absl::Status& status) {
+  return {status.code(), absl::StrCat(context, ": ", status.message())};
+}
+
+// A copy that may be published.
+struct Admitted {
+  uint64_t sequence;
+  std::string origin;
+};
+
+class Run {
+ public:
+  Run(Api& api, const Options& options) : api_(api), options_(options) {}
+
+  absl::StatusOr<Outcome> ToEnd();
+
+ private:
+  std::string Subject(const char* verb, const std::string& stream) const;
+  absl::Status CheckHolder(const Answer& info);
+  absl::Status Handle(std::vector<Copy> copies);
+  void Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters);
+  absl::Status Send(const std::vector<Admitted>& admitted, const std::vector<Request>& messages);
+  absl::Status Delete(const std::vector<uint64_t>& sequences);
+
+  Api& api_;
+  const Options& options_;
+  std::map<std::string, Origin> origins_;
+  Tally tally_;
+};
+
+std::string Run::Subject(const char* verb, const std::string& stream) const {
+  return absl::StrCat("$JS.", options_.domain, options_.domain.empty() ? "" : ".", "API.STREAM.",
+                      verb, ".", stream);
+}
+
+absl::StatusOr<Outcome> Run::ToEnd() {
+  const Answer info = api_.AskAll({{Subject("INFO", options_.stream)}}).front();
+  if (absl::Status usable = CheckHolder(info); !usable.ok()) {
+    if (api_.IsInterrupted()) return Outcome::kInterrupted;
+    return Within("stream " + options_.stream, usable);
+  }
+  const auto first = static_cast<uint64_t>(info.body.Number("state.first_seq"));
+  // Messages that die again get later sequences, and must not keep this run going.
+  const auto last = static_cast<uint64_t>(std::max<int64_t>(info.body.Number("state.last_seq"), 0));
+  CopyReader reader(api_, Subject("MSG.GET", options_.stream), options_.filter, first, last);
+  absl::Status status;
+  while (status.ok() && !api_.IsInterrupted()) {
+    absl::StatusOr<std::vector<Copy>> copies = reader.Next(options_.batch);
+    if (!copies.ok()) status = Within("cannot read " + options_.stream, copies.status());
+    if (!copies.ok() || copies->empty()) break;
+    const uint64_t passed = copies->back().sequence - first + 1;
+    status = Handle(*std::move(copies));
+    options_.progress(tally_, static_cast<double>(passed) / static_cast<double>(last - first + 1));
+  }
+  for (const std::string& line : tally_.Summary(options_.is_dry_run)) options_.print(line);
+  if (!status.ok()) return status;
+  if (api_.IsInterrupted()) return Outcome::kInterrupted;
+  return tally_.skipped() + tally_.reordered() > 0 ? Outcome::kWarnings : Outcome::kComplete;
+}
+
+// A copy that cannot be deleted would be sent again by every run, so nothing is sent then.
+absl::Status Run::CheckHolder(const Answer& info) {
+  if (!info.status.ok()) return info.status;
+  if (!info.body.Text("config.mirror.name").empty()) {
+    return absl::FailedPreconditionError("it is a mirror; name the stream that it mirrors");
+  }
+  if (info.body.IsTrue("config.deny_delete") || info.body.IsTrue("config.sealed")) {
+    return absl::FailedPreconditionError("it denies deletes, so nothing is sent");
+  }
+  const std::vector<std::string> subjects = info.body.List("config.subjects");
+  const bool has_other_subjects =
+      info.body.Has("config.sources") || !info.body.Text("config.subject_transform.dest").empty();
+  if (!has_other_subjects && std::ranges::none_of(subjects, [&](const std::string& own) {
+        return subject::Overlap(own, options_.filter);
+      })) {
+    return absl::InvalidArgumentError(
+        "the filter matches none of its subjects; a copy is on $DLQ.STREAM.CONSUMER.SUBJECT");
+  }
+  if (options_.is_dry_run) return absl::OkStatus();
+  // Without a body this is a bad request, which only a user with the permission gets to hear.
+  const Answer probe = api_.AskAll({{Subject("MSG.DELETE", options_.stream)}}).front();
+  if (probe.status.ok() || probe.error != 0) return absl::OkStatus();
+  return Within("cannot delete from it, so nothing is sent", probe.status);
+}
+
+absl::Status Run::Handle(std::vector<Copy> copies) {
+  std::vector<absl::StatusOr<DeadLetter>> letters;
+  letters.reserve(copies.size());
+  for (const Copy& copy : copies) letters.push_back(ReadDeadLetter(options_.stream, copy));
+  Examine(letters);
+  if (api_.IsInterrupted()) return absl::OkStatus();
+  std::vector<Admitted> admitted;
+  std::vector<Request> messages;
+  for (size_t i = 0; i < copies.size(); ++i) {
+    Copy& copy = copies[i];
+    const absl::StatusOr<DeadLetter>& letter = letters[i];
+    const absl::Status verdict = letter.ok()
+                                     ? origins_.at(letter->stream).Admit(*letter, copy.body.size())
+                                     : letter.status();
+    if (!verdict.ok()) {
+      tally_.Skipped(copy.sequence, std::string(verdict.message()));
+      if (!options_.is_dry_run) continue;
+      options_.print(absl::StrCat("#", copy.sequence, " stays: ", verdict.message()));
+    } else if (options_.is_dry_run) {
+      tally_.Sent(letter->stream, 0, false);
+      options_.print(absl::StrCat("#", copy.sequence, " goes to ", letter->stream, " on ",
+                                  letter->subject, " (", letter->consumer, ", ", letter->reason,
+                                  ")"));
+    } else {
+      admitted.push_back({copy.sequence, letter->stream});
+      messages.push_back({letter->subject, std::move(copy.body), letter->headers});
+    }
+  }
+  return Send(admitted, messages);
+}
+
+// Workers make room and operators change subjects, so each batch asks again. In a dry run the
+// answer would lack the messages that were admitted.
+void Run::Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters) {
+  std::set<std::string> names;
+  for (const absl::StatusOr<DeadLetter>& letter : letters) {
+    if (!letter.ok()) continue;
+    const auto [known, is_new] = origins_.try_emplace(letter->stream, letter->stream);
+    if (is_new || (!options_.is_dry_run && known->second.is_usable())) names.insert(letter->stream);
+  }
+  std::vector<Request> requests;
+  requests.reserve(names.size());
+  for (const std::string& name : names) requests.push_back({Subject("INFO", name)});
+  auto name = names.begin();
+  for (const Answer& info : api_.AskAll(requests)) origins_.at(*name++).Update(info);
+}
+
+absl::Status Run::Send(const std::vector<Admitted>& admitted,
+                       const std::vector<Request>& messages) {
+  const std::vector<Answer> acks = api_.AskAll(messages);
+  std::vector<uint64_t> stored;
+  absl::Status unanswered;
+  for (size_t i = 0; i < acks.size(); ++i) {
+    const auto& [sequence, origin] = admitted[i];
+    const Answer& ack = acks[i];
+    if (absl::IsUnavailable(ack.status)) {
+      unanswered.Update(Within(absl::StrCat("stream ", origin, " has not acknowledged #", sequence,
+                                            "; run the command again"),
+                               ack.status));
+    } else if (!ack.status.ok()) {
+      tally_.Skipped(sequence,
+                     absl::StrCat("refused for stream ", origin, ": ", ack.status.message()));
+    } else if (ack.body.Text("stream") != origin ||
+               (!options_.domain.empty() && ack.body.Text("domain") != options_.domain)) {
+      // A mapping of the account, or a stream in another domain, has taken the subject.
+      tally_.Skipped(sequence, "stored by another stream than " + origin);
+    } else {
+      tally_.Sent(origin, static_cast<uint64_t>(ack.body.Number("seq")),
+                  ack.body.IsTrue("duplicate"));
+      stored.push_back(sequence);
+    }
+  }
+  absl::Status status = Delete(stored);
+  status.Update(unanswered);
+  return status;
+}
+
+absl::Status Run::Delete(const std::vector<uint64_t>& sequences) {
+  std::vector<Request> requests;
+  requests.reserve(sequences.size());
+  // Overwriting the bytes on disk would cost much and hide nothing: the origin has them again.
+  for (const uint64_t sequence : sequences) {
+    requests.push_back({Subject("MSG.DELETE", options_.stream),
+                        absl::StrCat(R"({"no_erase":true,"seq":)", sequence, "}")});
+  }
+  absl::Status status;
+  auto sequence = sequences.begin();
+  for (const Answer& answer : api_.AskAll(requests)) {
+    if (IsDeleted(answer)) {
+      tally_.Deleted();
+    } else if (status.ok()) {
+      status = absl::AbortedError(absl::StrCat("#", *sequence, " was sent, but not deleted from ",
+                                               options_.stream, ": ", answer.status.message()));
+    }
+    ++sequence;
+  }
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<Outcome> Redrive(Api& api, const Options& options) {
+  return Run(api, options).ToEnd();
+}
+
+}  // namespace martlet::redrive

@@ -1,0 +1,203 @@
+"""`martlet stream redrive`. The copies are published by the test, as anybody with access to `$DLQ.>` could."""
+import base64
+import contextlib
+import signal
+import subprocess
+
+import pytest
+
+from harness import PATIENCE_SECONDS, expect_delivery, wait_for
+from replicated import Cluster, accounts
+from roaming_client import HOUR_NS, RoamingClient
+from tcp_relay import Relay
+
+USERS = """{user: keeper, password: keeper, permissions: {publish: {deny: '$JS.API.STREAM.MSG.DELETE.>'}}}
+           {user: clerk, password: clerk, permissions: {publish: {deny: 'S.secret.*'}}}"""
+
+
+def command(martlet, servers, *words, user="app"):
+    urls = ",".join(f"127.0.0.1:{one.port}" for one in servers)
+    return [*martlet, "stream", "redrive", "-s", urls, "--user", user, "--password", user, *words]
+
+
+def copy_of(subject, stream="S", **headers):
+    """The subject and the headers of a dead letter."""
+    return f"$DLQ.{stream}.work.{subject}", {
+        **headers, "Nats-Stream": stream, "Nats-Subject": subject, "Nats-Sequence": 1, "Martlet-Consumer": "work",
+        "Martlet-Deliveries": 3, "Martlet-Reason": "max_deliver"}
+
+
+def bury(client, subject, body="", stream="S", **headers):
+    own_subject, headers = copy_of(subject, stream, **headers)
+    client.put(own_subject, body, headers)
+
+
+def bury_many(client, count):
+    subject, headers = copy_of("S.a")
+    acks = [client.send(subject, number, headers) for number in range(count)]
+    assert [client.answer(ack, PATIENCE_SECONDS).json()["seq"] for ack in acks] == list(range(1, count + 1))
+
+
+def bodies(client, stream="S"):
+    state = client.api("STREAM.INFO." + stream)["state"]
+    return [client.api("STREAM.MSG.GET." + stream, seq=one)["message"].get("data", "")
+            for one in range(1, state["last_seq"] + 1)]
+
+
+def encoded(*texts):
+    return [base64.b64encode(str(text).encode()).decode() for text in texts]
+
+
+def count(client, stream):
+    return client.api("STREAM.INFO." + stream)["state"]["messages"]
+
+
+@pytest.fixture
+def single(server):
+    return server(config='jetstream { store_dir: "{dir}/js", domain: hub }\n' + accounts(users=USERS))
+
+
+@pytest.fixture
+def app(single):
+    with contextlib.closing(RoamingClient([single])) as client:
+        client.add_stream("S", 1, allow_rollup_hdrs=True)
+        client.add_stream("DEAD", 1, subjects=["$DLQ.>"], allow_direct=True)
+        yield client
+
+
+@pytest.fixture
+def redrive(martlet, single):
+    """Returns the exit status, the lines of the output, and standard error."""
+    def run(*words, user="app"):
+        done = subprocess.run(command(martlet, [single], *words, user=user), capture_output=True, text=True,
+                              timeout=4 * PATIENCE_SECONDS, check=False)
+        return done.returncode, done.stdout.splitlines(), done.stderr
+    return run
+
+
+def test_a_dry_run_says_what_the_run_then_does(app, redrive):
+    bury(app, "S.a", "one", Kind="test")
+    app.put("$DLQ.note", "no dead letter")
+    bury(app, "S.b", "two")
+    assert redrive("DEAD", "--dry-run")[:2] == (2, [
+        "#1 goes to S on S.a (work, max_deliver)", "#2 stays: not a dead letter",
+        "#3 goes to S on S.b (work, max_deliver)", "Would send 2 to S", "Would skip 1 (#2): not a dead letter",
+        "Dry run: 2 to send, 1 to skip"])
+    assert (count(app, "S"), count(app, "DEAD")) == (0, 3)
+    assert redrive("DEAD", "--js-domain", "hub")[:2] == (
+        2, ["Sent 2 to S", "Skipped 1 (#2): not a dead letter", "2 sent, 2 deleted, 1 skipped"])
+    assert (bodies(app), count(app, "DEAD")) == (encoded("one", "two"), 1)
+    lines = base64.b64decode(app.api("STREAM.MSG.GET.S", seq=1)["message"]["hdrs"]).decode().split("\r\n")
+    assert [line.split(":")[0] for line in lines] == ["NATS/1.0", "Kind", "Nats-Msg-Id", "", ""]
+
+
+def test_a_filter_picks_copies_from_a_work_queue(app, redrive):
+    app.api("STREAM.DELETE.DEAD")
+    app.add_stream("DEAD", 1, subjects=["$DLQ.>"], retention="workqueue")
+    app.add_consumer("DEAD", "inspector")
+    for number in range(30):
+        bury(app, "S.b" if number % 7 else "S.a", number)
+    assert redrive("DEAD", "--filter", "$DLQ.*.*.S.a")[0] == 0
+    assert (bodies(app), count(app, "DEAD")) == (encoded(0, 7, 14, 21, 28), 25)
+    status, _, error = redrive("DEAD", "--filter", "S.b")
+    assert status == 1 and "the filter matches none of its subjects" in error
+
+
+def test_planted_copies_reach_only_streams_that_listen(app, redrive):
+    app.put("S.kept", "kept")
+    app.add_stream("MIRROR", 1, mirror={"name": "S"})
+    app.add_stream("T", 1, subject_transform={"src": "T.>", "dest": "T.new.>"})
+    app.add_stream("FULL", 1, retention="workqueue", max_msgs=1)
+    app.add_stream("SMALL", 1, max_msg_size=10)
+    app.put("FULL.a", "work")
+    watched = app.subscribe("service.>")
+    bury(app, "$JS.API.STREAM.PURGE.S")
+    bury(app, "service.pay")
+    bury(app, "service.pay", stream="GONE")
+    bury(app, "S.a", stream="MIRROR")
+    bury(app, "T.new.a", stream="T")
+    bury(app, "FULL.a", stream="FULL")
+    bury(app, "SMALL.a", stream="SMALL")
+    app.put("$DLQ.S.work.S.mine", "", copy_of("S.theirs")[1])
+    app.update("DEAD", allow_rollup_hdrs=True)
+    app.put("$DLQ.S.work.S.kept", "new", copy_of("S.kept", **{"Nats-Rollup": "sub"})[1])
+    assert redrive("DEAD")[:2] == (2, [
+        "Sent 1 to S",
+        "Skipped 1 (#7): refused for stream SMALL: message size exceeds maximum allowed (10054)",
+        "Skipped 1 (#6): stream FULL is full",
+        "Skipped 1 (#3): stream GONE does not exist",
+        "Skipped 1 (#4): stream MIRROR is a mirror",
+        "Skipped 1 (#2): stream S does not listen on the subject",
+        "Skipped 1 (#5): stream T would transform the subject again",
+        "Skipped 1 (#8): the headers disagree with the $DLQ subject",
+        "Skipped 1 (#1): the subject is reserved",
+        "1 sent, 1 deleted, 8 skipped"])
+    app.publish("service.end")
+    assert (app.next(watched).subject, bodies(app)) == ("service.end", encoded("kept", "new"))
+
+
+def test_nothing_is_sent_if_deletes_are_denied(app, redrive):
+    bury(app, "S.a")
+    status, _, error = redrive("DEAD", user="keeper")
+    assert status == 1 and "may not publish to $JS.API.STREAM.MSG.DELETE.DEAD" in error
+    app.update("DEAD", deny_delete=True)
+    status, _, error = redrive("DEAD")
+    assert status == 1 and "it denies deletes" in error
+    assert count(app, "S") == 0
+
+
+def test_forbidden_subjects_do_not_hold_up_others(app, redrive):
+    for subject in ("S.secret.1", "S.secret.2", "S.a"):
+        bury(app, subject, subject)
+    status, lines, _ = redrive("DEAD", user="clerk")
+    assert (status, lines[-1], bodies(app)) == (2, "1 sent, 1 deleted, 2 skipped", encoded("S.a"))
+    assert "this user may not publish to S.secret.1" in lines[1]
+
+
+def test_a_repeated_run_makes_no_duplicate(app, redrive):
+    """A run that crashes before its delete leaves this state. The id must also stay the same between releases."""
+    bury(app, "S.a", "one")
+    stored = app.api("STREAM.MSG.GET.DEAD", seq=1)["message"]
+    app.put("S.a", "one", {"Nats-Msg-Id": f"redrive DEAD 1 {stored['time']}"})
+    assert redrive("DEAD")[:2] == (
+        0, ["Sent 1 to S, which had 1 from an earlier attempt", "1 sent, 1 deleted, 0 skipped"])
+    assert (count(app, "S"), count(app, "DEAD")) == (1, 0)
+
+
+def test_interrupts_and_failures_lose_nothing(martlet, server_command):
+    """Each run begins on a slow connection, so that it is still under way when it is hit."""
+    total = 400
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(server_command, [{}] * 3)
+        stack.callback(cluster.stop)
+        app = cluster.app
+        app.add_stream("S", duplicate_window=HOUR_NS)
+        app.add_stream("DEAD", subjects=["$DLQ.>"])
+        bury_many(app, total)
+        leader = cluster.leader("S")
+        relay = stack.enter_context(contextlib.closing(Relay(leader.port)))
+        relay.bytes_per_second = 30_000
+
+        def start():
+            before = app.count("S")
+            words = command(martlet, [relay, *cluster.others(leader)], "DEAD", "--batch", "8", "--timeout", "2s")
+            run = stack.enter_context(subprocess.Popen(words))
+            stack.callback(run.kill)
+            wait_for(lambda: app.count("S") > before, "the first message of the run")
+            return run
+
+        run = start()
+        run.send_signal(signal.SIGINT)
+        assert run.wait(PATIENCE_SECONDS) == 130
+        assert app.count("S") + app.count("DEAD") == total
+        run = start()
+        run.kill()
+        run.wait()
+        run = start()
+        app.try_api("STREAM.LEADER.STEPDOWN.DEAD")
+        leader.kill()
+        status = run.wait(4 * PATIENCE_SECONDS)
+        numbers = [int(body) for body in app.messages("S").values()]
+        expect_delivery(sorted(numbers) == list(range(total)), f"S does not have each message once: {numbers}")
+        # A failure in the middle of a batch can change its order, and the command must then say so.
+        assert (status, app.count("DEAD")) == (0 if numbers == sorted(numbers) else 2, 0)

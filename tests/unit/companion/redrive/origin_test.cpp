@@ -1,0 +1,90 @@
+#include "companion/redrive/origin.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+namespace martlet::redrive {
+namespace {
+
+Answer InfoOf(const std::string& config, const std::string& state = "") {
+  return {absl::OkStatus(), 0,
+          *client::Members::Read(R"({"config":{"subjects":["a.*","b"])" + config +
+                                 R"(},"state":{)" + state + "}}")};
+}
+
+std::string Verdict(Origin& origin, const std::string& subject = "b", size_t bytes = 0) {
+  return std::string(origin.Admit({"S", "work", "term", subject, ""}, bytes).message());
+}
+
+std::string VerdictOf(const Answer& info, const std::string& subject = "b") {
+  Origin origin("S");
+  origin.Update(info);
+  return Verdict(origin, subject);
+}
+
+TEST(Origin, TakesOnlyItsOwnSubjects) {
+  EXPECT_EQ(VerdictOf(InfoOf(""), "a.1"), "");
+  EXPECT_EQ(VerdictOf(InfoOf(""), "a.1.2"), "stream S does not listen on the subject");
+}
+
+TEST(Origin, SomeStreamsTakeNothing) {
+  EXPECT_EQ(VerdictOf({absl::NotFoundError(""), kStreamNotFound}), "stream S does not exist");
+  EXPECT_EQ(VerdictOf({absl::UnavailableError("no answer")}),
+            "stream S cannot be examined: no answer");
+  EXPECT_EQ(VerdictOf(InfoOf(R"(,"mirror":{"name":"M"})")), "stream S is a mirror");
+  EXPECT_EQ(VerdictOf(InfoOf(R"(,"sealed":true)")), "stream S is sealed");
+  EXPECT_EQ(VerdictOf(InfoOf(R"(,"no_ack":true)")), "stream S does not acknowledge messages");
+}
+
+TEST(Origin, AnInterestStreamNeedsAConsumer) {
+  const std::string interest = R"(,"retention":"interest")";
+  EXPECT_EQ(VerdictOf(InfoOf(interest)), "stream S has interest retention and no consumer");
+  EXPECT_EQ(VerdictOf(InfoOf(interest, R"("consumer_count":1)")), "");
+}
+
+TEST(Origin, ASubjectIsNotTransformedTwice) {
+  const Answer some = InfoOf(R"(,"subject_transform":{"src":"a.*","dest":"a.x"})");
+  EXPECT_EQ(VerdictOf(some, "a.x"), "stream S would transform the subject again");
+  EXPECT_EQ(VerdictOf(some, "b"), "");
+  EXPECT_NE(VerdictOf(InfoOf(R"(,"subject_transform":{"src":"","dest":"x.>"})")), "");
+  EXPECT_EQ(VerdictOf(InfoOf(R"(,"subject_transform":{"src":"","dest":">"})")), "");
+}
+
+TEST(Origin, AQueueLosesNoWorkAndStaysFull) {
+  const std::string queue = R"(,"retention":"workqueue","discard":"old","max_msgs":3)";
+  Origin origin("S");
+  origin.Update(InfoOf(queue, R"("messages":2)"));
+  EXPECT_EQ(Verdict(origin), "");
+  EXPECT_EQ(Verdict(origin), "stream S is full");
+  origin.Update(InfoOf(queue, R"("messages":0)"));
+  EXPECT_EQ(Verdict(origin), "stream S is full");
+}
+
+TEST(Origin, WorkersMakeRoom) {
+  Origin origin("S");
+  for (int batch = 0; batch < 3; ++batch) {
+    origin.Update(InfoOf(R"(,"retention":"workqueue","max_msgs":1)", R"("messages":0)"));
+    EXPECT_EQ(Verdict(origin), "");
+  }
+}
+
+TEST(Origin, ALogDropsItsHistoryButNotWhatWasJustSent) {
+  Origin origin("S");
+  for (const char* expected : {"", "", "stream S is full"}) {
+    origin.Update(
+        InfoOf(R"(,"retention":"limits","discard":"old","max_msgs":2)", R"("messages":2)"));
+    EXPECT_EQ(Verdict(origin), expected);
+  }
+}
+
+TEST(Origin, BytesCountToo) {
+  Origin origin("S");
+  origin.Update(InfoOf(R"(,"discard":"new","max_msgs":-1,"max_bytes":1000)", R"("bytes":400)"));
+  EXPECT_EQ(Verdict(origin, "b", 1000), "stream S is smaller than the message");
+  EXPECT_EQ(Verdict(origin, "b", 300), "");
+  EXPECT_EQ(Verdict(origin, "b", 300), "stream S is full");
+}
+
+}  // namespace
+}  // namespace martlet::redrive

@@ -1,0 +1,151 @@
+// The steps of a redrive, with its reader, against streams that the test plays.
+#include "companion/redrive/redrive.h"
+
+#include <functional>
+#include <map>
+#include <numeric>
+#include <string>
+#include <vector>
+
+#include <absl/strings/escaping.h>
+#include <absl/strings/str_cat.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace martlet::redrive {
+namespace {
+
+using testing::ElementsAre;
+using testing::Key;
+
+Answer Json(const std::string& text) { return {absl::OkStatus(), 0, *client::Members::Read(text)}; }
+
+class Redriving : public testing::Test, public Api {
+ public:
+  std::vector<Answer> AskAll(const std::vector<Request>& requests) override {
+    ++round_trips;
+    std::vector<Answer> answers;
+    answers.reserve(requests.size());
+    for (const Request& request : requests) answers.push_back(Ask(request));
+    return answers;
+  }
+  bool IsInterrupted() override { return is_interrupted; }
+
+  void Add(uint64_t count, uint64_t step = 1) {
+    for (uint64_t i = 0; i < count; ++i) copies[last += step] = true;
+  }
+
+  absl::StatusOr<Outcome> Go(size_t batch = 256) {
+    return Redrive(*this, {.stream = "DEAD",
+                           .batch = batch,
+                           .print = [](const std::string&) {},
+                           .progress = [](const Tally&, double) {}});
+  }
+
+  static Answer Ack(int sequence) {
+    return Json(absl::StrCat(R"({"stream":"S","seq":)", sequence, "}"));
+  }
+
+  std::map<uint64_t, bool> copies;
+  uint64_t last = 0;
+  std::vector<int> published;  // the sequences of the copies
+  std::function<Answer(int)> on_publish = &Ack;
+  absl::Status delete_status;
+  bool is_interrupted = false;
+  size_t round_trips = 0;
+  size_t reads = 0;
+
+ private:
+  Answer Ask(const Request& request) {
+    if (request.subject == "a") return on_publish(published.emplace_back(std::stoi(request.body)));
+    if (request.subject.starts_with("$JS.API.STREAM.INFO.")) {
+      return Json(absl::StrCat(R"({"config":{"subjects":["a"]},"state":{"last_seq":)", last, "}}"));
+    }
+    if (request.body.empty()) return {absl::FailedPreconditionError("bad request"), 10003};
+    const auto sequence = static_cast<uint64_t>(client::Members::Read(request.body)->Number("seq"));
+    if (request.subject == "$JS.API.STREAM.MSG.GET.DEAD") return Get(sequence);
+    if (!delete_status.ok()) return {delete_status};
+    copies.erase(sequence);
+    return Json(R"({"success":true})");
+  }
+
+  Answer Get(uint64_t from) {
+    ++reads;
+    const auto found = copies.lower_bound(from);
+    if (found == copies.end()) return {absl::NotFoundError(""), kMessageNotFound};
+    return Json(absl::StrCat(
+        R"({"message":{"subject":"$DLQ.S.c.a","time":"T","seq":)", found->first, R"(,"data":")",
+        absl::Base64Escape(std::to_string(found->first)), R"(","hdrs":")",
+        absl::Base64Escape("NATS/1.0\r\nNats-Stream: S\r\nNats-Subject: a\r\n"
+                           "Martlet-Consumer: c\r\nMartlet-Reason: term\r\n\r\n"),
+        R"("}})"));
+  }
+};
+
+TEST_F(Redriving, SendsAllInOrderWithFewRoundTrips) {
+  Add(1000);
+  EXPECT_EQ(Go().value_or(Outcome::kInterrupted), Outcome::kComplete);
+  std::vector<int> expected(1000);
+  std::iota(expected.begin(), expected.end(), 1);
+  EXPECT_EQ(published, expected);
+  EXPECT_TRUE(copies.empty());
+  EXPECT_LT(round_trips, 30U);
+}
+
+TEST_F(Redriving, GapsCostFewReads) {
+  Add(20, 1'000'000);
+  EXPECT_TRUE(Go().ok());
+  EXPECT_EQ(published.size(), 20U);
+  EXPECT_LE(reads, 80U);
+}
+
+TEST_F(Redriving, WhatDiesAgainWaitsForTheNextRun) {
+  Add(30);
+  copies.erase(30);
+  on_publish = [&](int sequence) {
+    Add(1);
+    return Ack(sequence);
+  };
+  EXPECT_TRUE(Go(1).ok());
+  EXPECT_EQ(published.size(), 29U);
+  EXPECT_EQ(copies.begin()->first, 31U);
+}
+
+TEST_F(Redriving, OnlyTheAckOfTheOriginDeletesACopy) {
+  Add(3);
+  on_publish = [](int sequence) {
+    if (sequence == 1) return Answer{absl::FailedPreconditionError("full"), 10077};
+    return sequence == 2 ? Json(R"({"stream":"OTHER","seq":1})") : Ack(sequence);
+  };
+  EXPECT_EQ(Go().value_or(Outcome::kComplete), Outcome::kWarnings);
+  EXPECT_THAT(copies, ElementsAre(Key(1), Key(2)));
+}
+
+TEST_F(Redriving, AMissingAckEndsTheRunAfterTheDeletesOfItsBatch) {
+  Add(3);
+  on_publish = [](int sequence) {
+    return sequence == 1 ? Answer{absl::UnavailableError("no answer")} : Ack(sequence);
+  };
+  EXPECT_FALSE(Go(2).ok());
+  EXPECT_THAT(copies, ElementsAre(Key(1), Key(3)));
+}
+
+TEST_F(Redriving, AFailedDeleteEndsTheRun) {
+  Add(3);
+  delete_status = absl::PermissionDeniedError("denied");
+  EXPECT_EQ(Go(1).status().message(), "#1 was sent, but not deleted from DEAD: denied");
+  EXPECT_THAT(published, ElementsAre(1));
+}
+
+TEST_F(Redriving, AnInterruptLetsTheBatchFinish) {
+  Add(3);
+  on_publish = [&](int sequence) {
+    is_interrupted = true;
+    return Ack(sequence);
+  };
+  EXPECT_EQ(Go(2).value_or(Outcome::kComplete), Outcome::kInterrupted);
+  EXPECT_THAT(copies, ElementsAre(Key(3)));
+}
+
+}  // namespace
+}  // namespace martlet::redrive
