@@ -1,4 +1,4 @@
-metrics_lib = static_library('metrics', 'exposition.cpp',
+metrics_lib = static_library('metrics', 'exposition.cpp', 'search.cpp',
   override_options: cold_options,
   dependencies: [precompiled_dep, base_dep])
 metrics_dep = declare_dependency(link_with: metrics_lib, dependencies: base_dep)

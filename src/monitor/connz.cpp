@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/net_address.h"
 #include "json/writer.h"
 #include "monitor/go_values.h"
 #include "monitor/pages.h"
@@ -58,6 +59,14 @@ template <typename T>
 int Order(const T& a, const T& b) {
   if (a == b) return 0;
   return a < b ? -1 : 1;
+}
+
+// Without `auth` the answer names no user or account, so they find nothing either.
+bool MatchesSearch(const ConnectionInfo& info, const ConnzQuery& query) {
+  return query.search.Matches({std::to_string(info.cid), info.name, info.mqtt_client, info.ip,
+                               base::JoinHostPort(info.ip, info.port), info.lang,
+                               query.auth ? std::string_view(info.user) : "",
+                               query.auth ? info.account : ""});
 }
 
 void WriteTls(const proto::TlsFacts& tls, bool auth, json::Writer& json) {
@@ -181,6 +190,7 @@ std::variant<ConnzQuery, BadQuery> ReadConnz(Query& query) {
   const int64_t limit = query.Int("limit");
   out.cid = query.Uint64("cid");
   ReadState(query, out);
+  out.search = metrics::Search(query.SearchText());
   if (!query.error().empty()) return BadQuery{query.error(), false};
   out.user = query.Text("user");
   out.account = query.Text({"acc", "account"});
@@ -290,6 +300,7 @@ void ConnzInquiry::TakeSubscriptions(Piece& piece) {
 bool ConnzInquiry::Wants(const ConnectionInfo& info) const {
   return (query_.mqtt_client.empty() || info.mqtt_client == query_.mqtt_client) &&
          (query_.user.empty() || info.user == query_.user) &&
+         (query_.search.empty() || MatchesSearch(info, query_)) &&
          (query_.filter_subject.empty() || subscribers_.contains(info.cid) ||
           (info.link && info.stop_ns == 0 && subscribed_links_.contains(info.link->key)));
 }

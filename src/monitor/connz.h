@@ -11,6 +11,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "http/response.h"
+#include "metrics/search.h"
 #include "monitor/inquiry.h"
 #include "monitor/link_interest.h"
 #include "monitor/query.h"
@@ -49,6 +50,7 @@ struct ConnzQuery {
   std::string account;
   std::string mqtt_client;
   std::string filter_subject;  // only those with a subscription that overlaps it
+  metrics::Search search;
 };
 
 /// A fault in the parameters of a request.

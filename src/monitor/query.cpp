@@ -6,6 +6,7 @@
 
 #include "base/go_text.h"
 #include "http/escape.h"
+#include "metrics/search.h"
 
 namespace martlet::monitor {
 namespace {
@@ -83,6 +84,13 @@ std::string_view Query::Find(OptionName name, json::Kind kind) {
 }
 
 std::string_view Query::Text(OptionName name) { return Find(name, json::Kind::kString); }
+
+std::string_view Query::SearchText() {
+  const std::string_view text = Text("search");
+  if (text.size() <= metrics::Search::kBytesMax) return text;
+  Refuse("search has more than " + std::to_string(metrics::Search::kBytesMax) + " bytes");
+  return {};
+}
 
 std::vector<std::string> Query::List(OptionName name) {
   std::vector<std::string> texts;

@@ -41,6 +41,8 @@ class Query {
   bool Bool(OptionName name);
   int64_t Int(OptionName name);
   uint64_t Uint64(OptionName name);
+  /// The option `search`, for metrics::Search. It is refused if it is too long.
+  std::string_view SearchText();
   /// Only JSON has lists.
   std::vector<std::string> List(OptionName name);
   /// Sets the error for a parameter that the caller parses itself.
