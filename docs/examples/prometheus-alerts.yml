@@ -60,6 +60,20 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "Consumer {{ $labels.consumer }} of {{ $labels.stream }} is {{ $value }} messages behind"}
+      - alert: MartletQueueStuck
+        expr: martlet_stuck_consumers{cause!="dead_letters_failing"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} consumers on {{ $labels.instance }} have {{ $labels.cause }}; martlet diagnose names the keys"}
+      - alert: MartletDeadLettersFailing
+        expr: martlet_stuck_consumers{cause="dead_letters_failing"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $value }} consumers on {{ $labels.instance }} cannot store dead letters; martlet diagnose says why"}
+      - alert: MartletDeadLettersDropped
+        expr: increase(martlet_dropped_dead_letters_total[5m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "Dying messages on {{ $labels.instance }} were removed before their dead letters were stored"}
       - alert: MartletDiskFailing
         expr: martlet_disk_failing == 1 or martlet_stream_shard_up == 0
         for: 1m

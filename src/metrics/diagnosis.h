@@ -14,6 +14,16 @@ struct Diagnosis {
   Severity severity = Severity::kWarning;
   std::string text;
   std::string fix;
+  // What it is about, where the console has a page for that.
+  std::string account = {};
+  std::string stream = {};
+  std::string consumer = {};
+  uint64_t cid = 0;
+
+  std::string_view severity_name() const {
+    if (severity == Severity::kInfo) return "info";
+    return severity == Severity::kWarning ? "warning" : "error";
+  }
 };
 
 }  // namespace martlet::metrics

@@ -52,6 +52,7 @@ metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
                                                         : "slow_consumer",
                             .severity = is_open ? Severity::kWarning : Severity::kInfo,
                             .text = WhoIs(reader)};
+  if (!reader.is_route && !reader.is_gateway) out.cid = reader.id;
   out.text += is_open ? " is " + behind
                       : " was closed " + UptimeText(now_ns - reader.closed_ns) + " ago as " +
                             std::string(reader.reason) + ", " + behind;

@@ -17,18 +17,20 @@ using Severity = metrics::Diagnosis::Severity;
 
 // The gravest first.
 void WriteDiagnoses(std::string_view name, const Diagnoses& diagnoses, json::Writer& json) {
-  constexpr std::pair<Severity, std::string_view> kSeverities[] = {
-      {Severity::kError, "error"}, {Severity::kWarning, "warning"}, {Severity::kInfo, "info"}};
   json.Key(name);
   json.BeginArray();
-  for (const auto& [severity, word] : kSeverities) {
+  for (const Severity severity : {Severity::kError, Severity::kWarning, Severity::kInfo}) {
     for (const metrics::Diagnosis& one : diagnoses) {
       if (one.severity != severity) continue;
       json.BeginObject();
       json.Member("kind", one.kind);
-      json.Member("severity", word);
+      json.Member("severity", one.severity_name());
       json.Member("text", one.text);
       json.Member("fix", one.fix);
+      json.OptionalMember("account", one.account);
+      json.OptionalMember("stream", one.stream);
+      json.OptionalMember("consumer", one.consumer);
+      json.OptionalMember("cid", one.cid);
       json.EndObject();
     }
   }
@@ -90,7 +92,15 @@ std::optional<DiagzQuery> ReadDiagz(Query& query) {
   constexpr uint64_t kRowsMax = 200;  // from each server
   DiagzQuery read;
   read.question.diagnoses = true;
-  read.question.streams_max = query.Bool("streams") ? kRowsMax : 0;
+  metrics::Selection& selection = read.question.selection;
+  selection = {.account = std::string(query.Text({"acc", "account"})),
+               .stream = std::string(query.Text("stream")),
+               .consumer = std::string(query.Text("consumer")),
+               .search = std::string(query.SearchText())};
+  read.question.streams_max = query.Bool("streams") || !selection.empty() ? kRowsMax : 0;
+  if (selection.account.empty() && !selection.stream.empty()) query.Refuse("stream requires acc");
+  if (selection.stream.empty() && !selection.consumer.empty())
+    query.Refuse("consumer requires stream");
   return query.error().empty() ? std::optional(read) : std::nullopt;
 }
 
@@ -132,6 +142,9 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   if (query.question.streams_max > 0 && streams != nullptr && !streams->listing.empty()) {
     json.Key("streams");
     json.Json(streams->listing);
+    json.Member("unlisted_streams", streams->unlisted.streams);
+    json.Member("unlisted_consumers", streams->unlisted.consumers);
+    json.OptionalList("incomplete_servers", streams->unlisted.servers);
   }
   json.EndObject();
   return http::JsonResponse(std::move(body));

@@ -19,6 +19,7 @@
 #include "base/unix_socket.h"
 #include "json/writer.h"
 #include "metrics/diagnosis.h"
+#include "metrics/listing.h"
 #include "proto/route_info.h"
 #include "proto/server_info.h"
 #include "proto/tls_facts.h"
@@ -246,6 +247,7 @@ struct StreamQuestion {
   bool exporter_names = false;
   uint64_t streams_max = 0;
   uint64_t consumers_max = 0;
+  metrics::Selection selection = {};
 };
 struct OfflineStream {
   std::string account;  // empty if unknown, like `stream`
@@ -266,6 +268,7 @@ struct StreamAnswer {
   uint64_t led_consumers = 0;
   // With `metrics` or `diagnoses`.
   std::string listing = {};  // text for Prometheus, or a JSON array of streams
+  metrics::Unlisted unlisted = {};
   std::vector<metrics::Diagnosis> diagnoses = {};
   std::vector<metrics::Diagnosis> stop_reasons = {};
 };

@@ -398,6 +398,7 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     answer.led_streams = report.led_streams;
     answer.led_consumers = report.led_consumers;
     answer.listing = std::move(report.listing);
+    answer.unlisted = std::move(report.unlisted);
     answer.diagnoses = std::move(report.diagnoses);
     answer.stop_reasons = std::move(report.stop_reasons);
     for (const jetstream::OfflineStream& stream : report.offline) {
@@ -430,7 +431,8 @@ void StreamPort::Answer(const SnapshotRecord& record) {
                        .diagnoses = question.diagnoses,
                        .exporter_names = question.exporter_names,
                        .streams_max = question.streams_max,
-                       .consumers_max = question.consumers_max},
+                       .consumers_max = question.consumers_max,
+                       .selection = question.selection},
                       send);
 }
 

@@ -9,6 +9,7 @@
 #include "jetstream/context.h"
 #include "jetstream/stream/offline_streams.h"
 #include "metrics/diagnosis.h"
+#include "metrics/listing.h"
 
 namespace martlet::jetstream {
 
@@ -35,6 +36,7 @@ struct ReportRequest {
   bool exporter_names = false;
   uint64_t streams_max = 0;
   uint64_t consumers_max = 0;
+  metrics::Selection selection = {};  // with `diagnoses`
 };
 
 struct Report {
@@ -49,6 +51,7 @@ struct Report {
   uint64_t led_streams = 0;
   uint64_t led_consumers = 0;
   std::string listing = {};  // the metrics, or with `diagnoses` a JSON array of streams
+  metrics::Unlisted unlisted = {};
   std::vector<metrics::Diagnosis> diagnoses = {};
   std::vector<metrics::Diagnosis> stop_reasons = {};
 };

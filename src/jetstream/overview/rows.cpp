@@ -13,6 +13,7 @@
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/replica_survey.h"
+#include "metrics/search.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -45,19 +46,63 @@ void AddGroup(Cluster& cluster, const Replica& replica, StreamRow& row) {
   }
 }
 
-StreamRow RowOfStream(const Stream& stream) {
+template <class Config>
+std::string ConfigText(const Config& config) {
+  constexpr size_t kBytesMax = 64 << 10;
+  std::string text;
+  json::Writer json(text);
+  WriteFields(config, json);
+  return text.size() <= kBytesMax ? text : std::string();
+}
+
+// Filled by all stream shards. One that answers late finds it abandoned.
+struct SharedRows {
+  SharedRows(std::string of, const metrics::Selection& wanted)
+      : account(std::move(of)), selection(wanted), search(wanted.search) {}
+
+  const std::string account;
+  const metrics::Selection selection;
+  const metrics::Search search;
+  std::mutex mutex;
+  std::vector<StreamRow> rows;
+};
+
+// The words that a consumer of this stream must have in its name.
+metrics::Search WordsLeft(const SharedRows& wanted, const Stream& stream) {
+  metrics::Search rest = wanted.search.Without({wanted.account, stream.name()});
+  for (const std::string& subject : stream.config().subjects) {
+    if (rest.empty()) break;
+    rest = rest.Without({subject});
+  }
+  return rest;
+}
+
+void AddConsumerRow(const Consumer& consumer, StreamRow& row) {
+  consumer.FillRow(row.consumers.emplace_back());
+  row.consumer_lag = std::max(row.consumer_lag, row.consumers.back().lag());
+}
+
+std::optional<StreamRow> RowOfStream(const Stream& stream, const SharedRows& wanted) {
   StreamRow row = RowOfLog(stream.config(), stream.log(), stream.consumers().size());
   Context& context = stream.context();
+  const metrics::Search rest = WordsLeft(wanted, stream);
+  if (wanted.selection.consumer.empty()) {
+    if (rest.empty()) row.consumers.reserve(row.consumer_count);
+    for (const auto& [name, consumer] : stream.consumers()) {
+      if (rest.Matches({name})) AddConsumerRow(*consumer, row);
+    }
+    context.steps += 2 * row.consumer_count;
+  } else if (const Consumer* const named = stream.consumers().Find(wanted.selection.consumer);
+             named != nullptr && rest.Matches({named->name()})) {
+    AddConsumerRow(*named, row);
+    row.consumers.back().config = ConfigText(named->config());
+  }
+  if (!rest.empty() && row.consumers.empty()) return std::nullopt;
   if (context.replica != nullptr) AddGroup(*context.engine.cluster, *context.replica, row);
   for (const auto& feed : stream.sources().feeds()) {
     row.feeds.push_back({feed->source().name, feed->lag()});
   }
-  row.consumers.reserve(row.consumer_count);
-  for (const auto& [name, consumer] : stream.consumers()) {
-    consumer->FillRow(row.consumers.emplace_back());
-    row.consumer_lag = std::max(row.consumer_lag, row.consumers.back().lag());
-  }
-  context.steps += 2 * row.consumer_count;
+  if (!wanted.selection.stream.empty()) row.config = ConfigText(stream.config());
   return row;
 }
 
@@ -69,28 +114,25 @@ StreamRow RowOfFollower(Cluster& cluster, const Replica& replica) {
   return row;
 }
 
-// Filled by all stream shards. One that answers late finds it abandoned.
-struct SharedRows {
-  std::mutex mutex;
-  std::vector<StreamRow> rows;
-};
-
-void CollectAccount(Context& asker, const Account& account, std::vector<StreamRow>& rows) {
-  const auto shared = std::make_shared<SharedRows>();
-  const std::vector<std::string> names = account.catalog().Names({});
-  // The text is the place of the row.
+void CollectAccount(Context& asker, const Account& account, const metrics::Selection& selection,
+                    std::vector<StreamRow>& rows) {
+  const auto shared = std::make_shared<SharedRows>(account.name(), selection);
+  const std::vector<std::string> names =
+      selection.stream.empty() ? account.catalog().Names({}) : std::vector{selection.stream};
+  // The text is the place of the row, or empty.
   const auto places = Survey(asker, account.name(), names, [shared](Stream& stream) {
-    StreamRow row = RowOfStream(stream);
+    std::optional<StreamRow> row = RowOfStream(stream, *shared);
+    if (!row) return std::string();
     const std::lock_guard lock(shared->mutex);
-    shared->rows.push_back(std::move(row));
+    shared->rows.push_back(*std::move(row));
     return std::to_string(shared->rows.size() - 1);
   });
   std::vector<std::optional<StreamRow>> followers(names.size());
-  if (asker.engine.cluster != nullptr)
+  if (asker.engine.cluster != nullptr && selection.empty())
     followers = SurveyReplicas(asker.engine, account.name(), names, &RowOfFollower);
   const std::lock_guard lock(shared->mutex);
   for (size_t i = 0; i < names.size(); ++i) {
-    if (places[i]) {
+    if (places[i] && !places[i]->empty()) {
       rows.push_back(std::move(shared->rows[std::stoul(*places[i])]));
     } else if (followers[i]) {
       rows.push_back(*std::move(followers[i]));
@@ -123,13 +165,19 @@ class Greatest {
   size_t ties_ = SIZE_MAX;
 };
 
+constexpr uint64_t kLagsBit = uint64_t{1} << 60U;
+
+uint64_t RankOfConsumer(const ConsumerRow& row) {
+  return (row.is_stuck() ? kLagsBit : 0) | row.lag();
+}
+
 uint64_t RankOf(const StreamRow& row) {
-  constexpr uint64_t kLagsBit = uint64_t{1} << 61U;
   const bool is_behind = !std::ranges::all_of(row.peers, &PeerRow::is_current) ||
                          (!row.is_led_here && row.leader.empty());
+  const bool is_stuck = std::ranges::any_of(row.consumers, &ConsumerRow::is_stuck);
   const bool lags = !row.consumers.empty() && row.consumer_lag > 0;
-  return (is_behind ? 4 * kLagsBit : 0) | (row.is_led_here ? 2 * kLagsBit : 0) |
-         (lags ? kLagsBit | row.consumer_lag : row.bytes);
+  return (is_behind ? 8 * kLagsBit : 0) | (row.is_led_here ? 4 * kLagsBit : 0) |
+         (is_stuck ? 2 * kLagsBit : 0) | (lags ? kLagsBit | row.consumer_lag : row.bytes);
 }
 
 template <class Row>
@@ -143,12 +191,19 @@ void KeepIf(std::vector<Row>& rows, Greatest& greatest, uint64_t (*rank)(const R
 
 }  // namespace
 
-std::vector<StreamRow> CollectRows(Context& asker) {
+std::vector<StreamRow> CollectRows(Context& asker, const metrics::Selection& selection) {
   std::vector<StreamRow> rows;
   for (const Account* const account : asker.engine.enabled_accounts()) {
-    if (account->catalog().totals().streams > 0) CollectAccount(asker, *account, rows);
+    if (!selection.account.empty() && account->name() != selection.account) continue;
+    if (account->catalog().totals().streams > 0) CollectAccount(asker, *account, selection, rows);
   }
   return rows;
+}
+
+size_t CountConsumers(const std::vector<StreamRow>& rows) {
+  size_t consumers = 0;
+  for (const StreamRow& row : rows) consumers += row.consumers.size();
+  return consumers;
 }
 
 std::vector<const Assignment*> UnavailableStreams(Cluster& cluster) {
@@ -167,11 +222,11 @@ std::vector<const Assignment*> UnavailableStreams(Cluster& cluster) {
 void LimitRows(std::vector<StreamRow>& rows, size_t streams_max, size_t consumers_max) {
   std::vector<uint64_t> ranks;
   for (const StreamRow& row : rows) {
-    for (const ConsumerRow& consumer : row.consumers) ranks.push_back(consumer.lag());
+    for (const ConsumerRow& consumer : row.consumers) ranks.push_back(RankOfConsumer(consumer));
   }
   Greatest consumers(std::exchange(ranks, {}), consumers_max);
   for (StreamRow& row : rows) {
-    KeepIf<ConsumerRow>(row.consumers, consumers, [](const ConsumerRow& one) { return one.lag(); });
+    KeepIf(row.consumers, consumers, &RankOfConsumer);
     ranks.push_back(RankOf(row));
   }
   Greatest streams(std::move(ranks), streams_max);

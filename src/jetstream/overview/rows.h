@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jetstream/context.h"
+#include "metrics/listing.h"
 
 namespace martlet::jetstream {
 
@@ -24,6 +25,14 @@ struct OrderRow {
   uint64_t largest_held = 0;
   uint64_t blocking_sequence = 0;    // its oldest unfinished message
   uint64_t blocking_deliveries = 0;  // of that one
+
+  bool is_full() const { return held > 0 && held >= window; }
+  /// A retry or two, or a short queue behind a message, is ordinary work.
+  bool has_blocked_key() const {
+    constexpr uint64_t kManyHeld = 100;
+    constexpr uint64_t kManyDeliveries = 3;
+    return largest_held >= kManyHeld && blocking_deliveries >= kManyDeliveries;
+  }
 };
 
 /// Of a consumer with `martlet.dead_letter`, or with dying messages.
@@ -34,6 +43,8 @@ struct DeadLetterRow {
   uint64_t dropped = 0;  // likewise: dying messages that were removed before their copy was stored
   std::string error;     // why a copy of a dying message has failed; empty: none has
   int64_t failing_since_ns = 0;
+
+  bool is_failing() const { return dying > 0 && !error.empty(); }
 };
 
 struct ConsumerRow {
@@ -57,8 +68,18 @@ struct ConsumerRow {
   bool is_paused = false;
   std::optional<OrderRow> order;
   std::optional<DeadLetterRow> dead_letters;
+  std::string config;  // JSON, if it was selected by its name and is not huge
 
   uint64_t lag() const { return undelivered + unacknowledged; }
+  uint64_t held() const { return order ? order->held : 0; }
+  uint64_t dying() const { return dead_letters ? dead_letters->dying : 0; }
+  bool is_at_max_ack_pending() const {
+    return max_ack_pending > 0 && unacknowledged >= static_cast<uint64_t>(max_ack_pending);
+  }
+  bool is_stuck() const {
+    return (order && (order->is_full() || order->has_blocked_key())) ||
+           (dead_letters && dead_letters->is_failing());
+  }
 };
 
 /// Another member of the group, as the leader sees it.
@@ -93,17 +114,23 @@ struct StreamRow {
   std::vector<PeerRow> peers;
   std::vector<FeedRow> feeds;
   std::vector<ConsumerRow> consumers;
+  std::string config;  // as that of a consumer
 };
 
-/// The streams that this server has, by account and name. It suspends the calling turn. Those of
-/// a shard that does not answer are missing.
-std::vector<StreamRow> CollectRows(Context& asker);
+/// The selected streams that this server has, by account and name, with their selected consumers.
+/// A search finds a stream by its account, name or subjects, and a consumer by those and its own
+/// name. It suspends the calling turn. The streams of a shard that does not answer are missing,
+/// and with a selection also those that another server leads.
+std::vector<StreamRow> CollectRows(Context& asker, const metrics::Selection& selection = {});
+
+size_t CountConsumers(const std::vector<StreamRow>& rows);
 
 /// The streams of the cluster whose voters, as far as they are online, are no majority.
 std::vector<const Assignment*> UnavailableStreams(Cluster& cluster);
 
-/// Keeps the consumers with the greatest lag. Then keeps the streams with replicas that are
-/// behind, and before any others those led here, by lag and then by size. Their order stays.
+/// Keeps the consumers that are stuck, and those with the greatest lag. Then keeps the streams with
+/// replicas that are behind, and before any others those led here: with a stuck consumer, by lag,
+/// and then by size. Their order stays.
 void LimitRows(std::vector<StreamRow>& rows, size_t streams_max, size_t consumers_max);
 
 }  // namespace martlet::jetstream

@@ -8,6 +8,8 @@
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
 #include "jetstream/overview/stop_check.h"
+#include "jetstream/overview/stream_listing.h"
+#include "jetstream/overview/stuck_consumers.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/replica.h"
@@ -15,64 +17,45 @@
 #include "jetstream/replication/wire.h"
 #include "json/reader.h"
 #include "json/writer.h"
+#include "metrics/search.h"
 
 namespace martlet::jetstream {
 namespace {
 
 using Severity = metrics::Diagnosis::Severity;
 
-enum OverviewPart : uint8_t { kLedStreams, kMetaError, kUnhealthyGroups, kOverviewParts };
+enum OverviewPart : uint8_t { kLedStreams, kMetaError, kUnhealthyGroups, kQueues, kOverviewParts };
 constexpr size_t kNamedMax = 8;
+
+struct SelectionNote {
+  using IsObject = void;
+  metrics::Selection selection;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("account", self.selection.account);
+    field("stream", self.selection.stream);
+    field("consumer", self.selection.consumer);
+    field("search", self.selection.search);
+  }
+};
+
+struct QueuesNote {
+  using IsObject = void;
+  StuckConsumers stuck;
+  uint64_t unlisted_streams = 0;
+  uint64_t unlisted_consumers = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("stuck", self.stuck);
+    field("unlisted_streams", self.unlisted_streams);
+    field("unlisted_consumers", self.unlisted_consumers);
+  }
+};
 
 std::string StreamLabel(std::string_view account, std::string_view name) {
   return "stream " + std::string(name) + " of account " + std::string(account);
-}
-
-void WriteRow(const StreamRow& row, json::Writer& json) {
-  json.BeginObject();
-  json.Member("account", row.account);
-  json.Member("name", row.name);
-  json.OptionalMember("leader", row.leader);
-  json.Member("replicas", row.replicas);
-  json.Member("messages", row.messages);
-  json.Member("bytes", row.bytes);
-  json.Member("consumer_count", row.consumer_count);
-  json.Key("followers");
-  json.BeginArray();
-  for (const PeerRow& peer : row.peers) {
-    json.BeginObject();
-    json.Member("name", peer.server);
-    json.Member("lag", peer.lag);
-    json.Member("current", peer.is_current);
-    json.EndObject();
-  }
-  json.EndArray();
-  json.Key("consumers");
-  json.BeginArray();
-  for (const ConsumerRow& consumer : row.consumers) {
-    json.BeginObject();
-    json.Member("name", consumer.name);
-    json.Member("num_pending", consumer.undelivered);
-    json.Member("num_ack_pending", consumer.unacknowledged);
-    json.Member("num_redelivered", consumer.redelivered);
-    json.Member("num_waiting", consumer.waiting);
-    json.EndObject();
-  }
-  json.EndArray();
-  json.EndObject();
-}
-
-std::string LedStreams(Context& asker, uint64_t rows_max) {
-  std::vector<StreamRow> rows;
-  if (rows_max > 0) rows = CollectRows(asker);
-  std::erase_if(rows, [](const StreamRow& row) { return !row.is_led_here; });
-  LimitRows(rows, rows_max, rows_max);
-  std::string text;
-  json::Writer json(text);
-  json.BeginArray();
-  for (const StreamRow& row : rows) WriteRow(row, json);
-  json.EndArray();
-  return text;
 }
 
 /// What the other servers have said of themselves.
@@ -81,7 +64,7 @@ class Absences {
   Absences(Cluster& cluster, const Questions::Answers& answers)
       : cluster_(cluster), answers_(answers) {
     for (const auto& [server, texts] : answers) {
-      if (texts.size() >= kOverviewParts &&
+      if (texts.size() > kUnhealthyGroups &&
           !FromWire(texts[kUnhealthyGroups], unhealthy_[server])) {
         unhealthy_.erase(server);
       }
@@ -211,7 +194,8 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
                    "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
                        (voters.size() == 1 ? "its only copy is on " + away + "."
                                            : "it has no majority without " + away + "."),
-                   "Start " + away + " with its store, or restore the stream from a backup."});
+                   "Start " + away + " with its store, or restore the stream from a backup.",
+                   stream.key.account, stream.key.name});
   }
   if (streams.size() > kNamedMax) {
     out.push_back(
@@ -241,12 +225,59 @@ void DiagnoseOwn(const Report& report, std::vector<metrics::Diagnosis>& out) {
   }
 }
 
+// Adds up the streams and the stuck consumers of all servers.
+void TakeAnswers(Cluster& cluster, const Questions::Answers& answers,
+                 const metrics::Selection& selection, Report& report) {
+  StuckConsumers stuck;
+  json::Writer json(report.listing);
+  json.BeginArray();
+  for (const auto& [server, texts] : answers) {
+    QueuesNote queues;
+    if (texts.size() <= kQueues || !FromWire(texts[kQueues], queues)) {
+      report.unlisted.servers.push_back(ServerName(cluster, server));
+      if (!texts.empty()) CopySelectedStreams(texts[kLedStreams], selection, json);
+      continue;
+    }
+    stuck.Add(std::move(queues.stuck));
+    report.unlisted.streams += queues.unlisted_streams;
+    report.unlisted.consumers += queues.unlisted_consumers;
+    (void)json::ReadArray(texts[kLedStreams], [&](const json::Value& row) {
+      if (row.kind == json::Kind::kObject) json.Json(row.text);
+    });
+  }
+  json.EndArray();
+  stuck.AppendTo(report.diagnoses);
+}
+
+void DiagnoseAlone(Context& asker, const ReportRequest& request, Report& report) {
+  StopCheck check;
+  for (const Account* const account : asker.engine.enabled_accounts()) {
+    for (const std::string& name : account->catalog().Names({})) {
+      const auto config = account->catalog().Find(name).config;
+      check.Add({.label = StreamLabel(account->name(), name),
+                 .in_memory = config != nullptr && config->storage == Storage::kMemory});
+    }
+  }
+  report.stop_reasons = check.Finish();
+  StuckConsumers::Find(asker.engine).AppendTo(report.diagnoses);
+  StreamListing listing = ListLedStreams(asker, request.selection, request.streams_max);
+  report.listing = std::move(listing.streams);
+  report.unlisted = {listing.unlisted_streams, listing.unlisted_consumers};
+}
+
 }  // namespace
 
-std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max) {
+std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
+                                        std::string_view selection) {
   constexpr uint64_t kRowsMax = 1000;
   std::vector<std::string> texts(kOverviewParts);
-  texts[kLedStreams] = LedStreams(asker, std::min(rows_max, kRowsMax));
+  SelectionNote wanted;
+  if (!FromWire(selection, wanted) || wanted.selection.search.size() > metrics::Search::kBytesMax)
+    wanted = {};
+  StreamListing listing = ListLedStreams(asker, wanted.selection, std::min(rows_max, kRowsMax));
+  texts[kLedStreams] = std::move(listing.streams);
+  texts[kQueues] = ToWire(QueuesNote{StuckConsumers::Find(asker.engine), listing.unlisted_streams,
+                                     listing.unlisted_consumers});
   Cluster& cluster = *asker.engine.cluster;
   texts[kMetaError] = MetaError(cluster);
   std::vector<GroupId> unhealthy;
@@ -270,24 +301,18 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
     shared->Diagnose(asker, report.diagnoses);
   }
   Cluster* const cluster = asker.engine.cluster;
+  if (cluster == nullptr) return DiagnoseAlone(asker, request, report);
   StopCheck check;
-  if (cluster == nullptr) {
-    for (const Account* const account : asker.engine.enabled_accounts()) {
-      for (const std::string& name : account->catalog().Names({})) {
-        const auto config = account->catalog().Find(name).config;
-        check.Add({.label = StreamLabel(account->name(), name),
-                   .in_memory = config != nullptr && config->storage == Storage::kMemory});
-      }
-    }
-    report.stop_reasons = check.Finish();
-    report.listing = LedStreams(asker, request.streams_max);
-    return;
-  }
   Questions::Answers answers;
   if (cluster->is_started()) {
-    answers = cluster->questions().Ask(
-        cluster->servers().Online(),
-        {.kind = note::Question::Kind::kOverview, .revision = request.streams_max});
+    answers = cluster->questions().Ask(cluster->servers().Online(),
+                                       {.kind = note::Question::Kind::kOverview,
+                                        .text = ToWire(SelectionNote{request.selection}),
+                                        .revision = request.streams_max});
+    for (const ServerId server : cluster->servers().Online()) {
+      if (!answers.contains(server))
+        report.unlisted.servers.push_back(ServerName(*cluster, server));
+    }
     DiagnoseServers(*cluster, report.diagnoses);
     DiagnoseUnavailable(*cluster, report.diagnoses);
     if (!CheckGroups(*cluster, answers, check) && report.meta_error.empty())
@@ -300,15 +325,7 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
          "This server may not know all its streams. " + report.meta_error + ".",
          "Wait, or ask the other servers whether they are healthy."});
   }
-  json::Writer json(report.listing);
-  json.BeginArray();
-  for (const auto& [server, texts] : answers) {
-    if (texts.empty()) continue;
-    (void)json::ReadArray(texts[kLedStreams], [&](const json::Value& row) {
-      if (row.kind == json::Kind::kObject) json.Json(row.text);
-    });
-  }
-  json.EndArray();
+  TakeAnswers(*cluster, answers, request.selection, report);
 }
 
 }  // namespace martlet::jetstream

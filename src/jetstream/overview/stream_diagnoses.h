@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "jetstream/api/monitor_report.h"
@@ -11,11 +12,13 @@
 namespace martlet::jetstream {
 
 /// The answer to note::Question::Kind::kOverview: the streams that this server leads as a JSON
-/// array, its health in the meta group, and the ids of the groups in which it cannot be counted on.
-/// It suspends the calling turn.
-std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max);
+/// array, its health in the meta group, the ids of the groups in which it cannot be counted on, and
+/// its stuck consumers with what the array lacks. Release 0.1.0 ignores `selection`, the `text` of
+/// the question, and omits the last part. It suspends the calling turn.
+std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
+                                        std::string_view selection);
 
-/// Sets `diagnoses`, `stop_reasons` and `listing`, after asking the other servers.
+/// Sets `diagnoses`, `stop_reasons`, `listing` and `unlisted`, after asking the other servers.
 /// REQUIRES: `report.offline` is set.
 void Diagnose(Context& asker, const ReportRequest& request, Report& report);
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jetstream/account.h"
+#include "jetstream/overview/queue_metrics.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
@@ -265,12 +266,6 @@ void WriteExporterNames(Context& asker, const std::vector<StreamRow>& rows, Expo
   WriteExporterConsumers(asker, rows, labels, out);
 }
 
-size_t CountConsumers(const std::vector<StreamRow>& rows) {
-  size_t consumers = 0;
-  for (const StreamRow& row : rows) consumers += row.consumers.size();
-  return consumers;
-}
-
 }  // namespace
 
 std::string StreamMetrics(Context& asker, const ReportRequest& request) {
@@ -295,6 +290,7 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
   if (Cluster* const cluster = asker.engine.cluster; cluster != nullptr && cluster->is_started()) {
     WriteRaftMetrics(*cluster, out);
   }
+  WriteQueueTotals(rows, asker.engine.directory.totals(), out);
   const size_t streams = rows.size();
   const size_t consumers = CountConsumers(rows);
   LimitRows(rows, request.streams_max, request.consumers_max);
@@ -304,6 +300,7 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
   out.Single({"martlet_unlisted_consumers", "The same for consumers."},
              consumers - CountConsumers(rows));
   WriteOwnRows(rows, out);
+  WriteQueueRows(rows, asker.now(), out);
   if (request.exporter_names) WriteExporterNames(asker, rows, out);
   return text;
 }

@@ -212,7 +212,7 @@ struct Question {
     kProgress,     // a Progress of each replica
     kCheckUpdate,  // the consumers that violate the configuration in `text`
     kDeleted,      // no text; it comes when the server has no replica from before that `revision`
-    kOverview,     // see AnswerOverview(); `revision` is its limit
+    kOverview,     // see AnswerOverview(); `revision` is its limit, and `text` its selection
   };
   using IsObject = void;
   uint64_t token = 0;

@@ -136,7 +136,8 @@ std::vector<std::string> Questions::Answer(Context& turn, const note::Question& 
   using Kind = note::Question::Kind;
   std::vector<std::string> texts;
   if (question.kind == Kind::kUsage) return {ToWire(cluster_.status().OwnUsage(question.account))};
-  if (question.kind == Kind::kOverview) return AnswerOverview(turn, question.revision);
+  if (question.kind == Kind::kOverview)
+    return AnswerOverview(turn, question.revision, question.text);
   if (question.kind == Kind::kDescribe) {
     for (auto& text : Survey(turn, question.account, question.names, &DescribeForList)) {
       texts.push_back(std::move(text).value_or(""));

@@ -14,6 +14,7 @@ from harness import Server, free_port, wait_for
 from observed import HOSTILE, flood, log_in, scrape, slow_consumer, start_cluster
 from replicated import accounts
 from roaming_client import RoamingClient
+from stuck_queues import add_idle_consumers
 
 PAGE = pathlib.Path(__file__).parents[3] / "docs/metrics.md"
 MUTE = '{user: mute, password: mute, permissions: {publish: {deny: "secret"}}}'
@@ -24,15 +25,6 @@ CONFIG = 'http: 127.0.0.1:-1\nserver_name: one\njetstream { store_dir: "{dir}/st
 def server(server_command, backend):
     with Server([*server_command, "--io_backend", backend, "--shards", "2"], config=CONFIG) as started:
         yield started
-
-
-def add_consumers(app, stream, count, **config):
-    for at in range(0, count, 200):
-        queues = [app.send(f"$JS.API.CONSUMER.CREATE.{stream}.c{number}",
-                           {"stream_name": stream, "config": {"name": f"c{number}", "mem_storage": True,
-                                                              "inactive_threshold": 10**12, **config}})
-                  for number in range(at, min(at + 200, count))]
-        assert all("error" not in app.next(queue).json() for queue in queues)
 
 
 def test_traffic_drops_and_transit_are_counted(server):
@@ -72,7 +64,7 @@ def test_the_traffic_of_an_account_never_falls_while_clients_come_and_go(server)
 def test_consumers_with_the_greatest_lag_are_listed_and_the_rest_counted(server):
     app = RoamingClient([server])
     app.add_stream("S", 1, subjects=["s.*"], max_consumers=2000)
-    add_consumers(app, "S", 1100, filter_subject="s.idle")
+    add_idle_consumers(app, "S", 1100, filter_subject="s.idle")
     app.add_consumer("S", "zlate", filter_subject="s.busy")
     app.add_stream("T", 1)
     for _ in range(7):
@@ -108,7 +100,7 @@ def test_scrapers_that_read_nothing_leave_health_checks_alone(server_command):
     with contextlib.ExitStack() as stack:
         stack.callback(cluster.stop)
         cluster.app.add_stream("S")
-        add_consumers(cluster.app, "S", 1000, description="d" * 128)
+        add_idle_consumers(cluster.app, "S", 1000, description="d" * 128)
         member = cluster.leader("S")
         size = len(member.get("/metrics").body)
         statuses = []

@@ -2,6 +2,7 @@
 jetstream_test = executable('jetstream_test',
   ['background_commit_test.cpp',
    'backup_test.cpp',
+   'consumer_diagnoses_test.cpp',
    'consumer_model_test.cpp',
    'consumer_test.cpp',
    'counter_test.cpp',

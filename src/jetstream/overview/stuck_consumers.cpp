@@ -1,0 +1,92 @@
+#include "jetstream/overview/stuck_consumers.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "jetstream/account.h"
+#include "jetstream/gather.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr std::string_view kOtherStuckKind = "stuck_consumers";
+
+void AddStuckOfStream(const Account& account, const Stream& stream, StuckConsumers& found) {
+  ConsumerRow row;  // one for all, so that an idle consumer costs no allocation
+  for (const auto& [name, consumer] : stream.consumers()) {
+    row.order.reset();
+    row.dead_letters.reset();
+    consumer->FillRow(row);
+    if (row.is_stuck()) found.Add({account.name(), stream.name(), row, account.engine().now()});
+  }
+}
+
+StuckConsumers FindStuckOnShard(EngineContext& engine) {
+  StuckConsumers found;
+  Slice slice(engine.steps);
+  for (const Account* const account : engine.enabled_accounts()) {
+    const Account::Streams& streams = account->streams();
+    for (auto at = streams.begin(); at != streams.end();) {
+      AddStuckOfStream(*account, *at->second, found);
+      engine.steps += 1 + at->second->consumers().size();
+      if (slice.has_room()) {
+        ++at;
+        continue;
+      }
+      // Streams may go while others have their turns.
+      const std::string last = at->first;
+      slice.YieldIfUsed();
+      at = streams.upper_bound(last);
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+StuckConsumers StuckConsumers::Find(EngineContext& engine) {
+  StuckConsumers all;
+  if (engine.directory.totals().consumers == 0) return all;
+  for (std::optional<StuckConsumers>& of_shard : Gather(engine, &FindStuckOnShard, kSurveyStrand)) {
+    if (of_shard) all.Add(*std::move(of_shard));
+  }
+  return all;
+}
+
+void StuckConsumers::Add(const ConsumerView& consumer) {
+  for (metrics::Diagnosis& one : DiagnoseStuck(consumer)) {
+    std::string kind(one.kind);
+    Insert({std::move(kind), std::move(one), consumer.row.lag()});
+  }
+}
+
+void StuckConsumers::Add(StuckConsumers other) {
+  unnamed_ += other.unnamed_;
+  for (Named& one : other.named_) Insert(std::move(one));
+}
+
+void StuckConsumers::Insert(Named one) {
+  const auto is_graver = [](const Named& a, const Named& b) {
+    return std::pair(a.diagnosis.severity, a.lag) > std::pair(b.diagnosis.severity, b.lag);
+  };
+  const auto place = std::ranges::upper_bound(named_, one, is_graver);
+  named_.insert(place, std::move(one));
+  if (named_.size() <= kNamedMax) return;
+  named_.pop_back();
+  ++unnamed_;
+}
+
+void StuckConsumers::AppendTo(std::vector<metrics::Diagnosis>& out) const {
+  for (const Named& one : named_) {
+    // A later release may know more kinds.
+    const auto* const known = std::ranges::find(kStuckKinds, one.kind);
+    out.emplace_back(one.diagnosis).kind = known != kStuckKinds.end() ? *known : kOtherStuckKind;
+  }
+  if (unnamed_ == 0) return;
+  out.push_back({kOtherStuckKind, metrics::Diagnosis::Severity::kWarning,
+                 "Consumers have more such problems: " + std::to_string(unnamed_) + ".",
+                 "The console and /diagz?streams=true list the stuck consumers before others."});
+}
+
+}  // namespace martlet::jetstream
