@@ -1,5 +1,6 @@
 console_files = []
-foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 'widgets.js', 'views.js']
+foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 'widgets.js', 'views.js',
+                'connection_views.js', 'history.js', 'routes.js', 'stream_views.js']
   text = import('fs').read('console' / name)
   console_files += '{"' + name + '", {R"file(' + text + ')file"}},'
 endforeach

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import urllib.parse
 
 import pytest
 
@@ -11,6 +12,7 @@ from harness import Client, free_port, wait_for
 from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
+from stuck_queues import add_idle_consumers, publish_many
 from superclusters import Stage, url
 
 VIEWS = ("overview", "cluster", "connections", "streams", "diagnoses")
@@ -32,6 +34,26 @@ class Browser:
     def open(self, view):
         self.driver.find_element("css selector", f'nav a[href="#{view}"]').click()
         wait_for(lambda: self.run("document.getElementById('view').dataset.name") == view, view)
+
+    def follow(self, text):
+        """In one script, because the page replaces its links as it refreshes."""
+        link = f"[...document.querySelectorAll('main a')].find(one => one.textContent === {json.dumps(text)})"
+        wait_for(lambda: self.run(f"(link => (link?.click(), link !== undefined))({link})"), f"the link {text}")
+
+    def search(self, text):
+        box = self.driver.find_element("id", "search")
+        box.clear()
+        box.send_keys(text)
+        wait_for(lambda: self.run("new URLSearchParams(document.getElementById('view').dataset.key.slice(7))"
+                                  ".get('search')") == text, f"the results for {text}")
+
+    def check_looks(self, name):
+        """Wide and narrow, light and dark: nothing sticks out, and no name has become markup."""
+        for width, scheme in ((375, "light"), (1280, "dark"), (1280, "light")):
+            self.look(width, scheme)
+            assert self.run("document.documentElement.scrollWidth") <= width
+            assert not self.run("document.querySelector('img, i')") and "SECRET" not in self.text()
+            self.save(f"{name}-{scheme}-{width}")
 
     def text(self, selector="body"):
         return self.run(f"[...document.querySelectorAll({selector!r})].map(one => one.textContent).join('|')")
@@ -113,6 +135,51 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
     assert browser.run("performance.getEntriesByType('resource').every(one => one.name.startsWith(location.origin))")
     first.kill()
     browser.wait_for("No answer", selector="#status")
+
+
+def test_search_leads_to_the_pages_of_a_stream_a_consumer_and_a_connection(browser, cluster):
+    first, second, _ = cluster.members
+    stream, consumer = "<i&amp;S#?%2F+é", '<i&c="%#' + "w" * 200
+    cluster.app.add_stream(stream, subjects=["s.*"], storage="memory")
+    cluster.lead_on(stream, second)
+    add_idle_consumers(cluster.app, stream, 210)
+    cluster.app.add_consumer(stream, consumer, filter_subject="s.late", description=HOSTILE)
+    publish_many(cluster.app, "s.a", 3)
+    console = f"http://127.0.0.1:{first.monitor_port}/console"
+    browser.driver.get(console + "#streams")
+    browser.wait_for("Consumers, by lag: 200 of 211")
+    assert consumer not in browser.text()
+    browser.search('&c="%')
+    browser.follow(consumer)
+    browser.wait_for("Up to date", HOSTILE, "Leadern2")
+    publish_many(cluster.app, "s.late", 7)
+    browser.wait_for("No workers. No pull request is open", "lag 7")
+    assert browser.run("location.hash") == "#consumer?" + urllib.parse.urlencode(
+        {"acc": "APP", "stream": stream, "consumer": consumer})
+    browser.driver.refresh()
+    browser.wait_for("lag 7")
+    heights = re.findall(r",([\d.]+)", browser.run("document.querySelector('.series').getAttribute('d')"))
+    assert float(heights[0]) > float(heights[-1]), "the lag from before the reload is kept"
+    browser.check_looks("consumer")
+    browser.follow(stream)
+    browser.wait_for("200 of 211", "greatest lag 10", "s.*")
+    browser.check_looks("stream")
+    with log_in(first, name=HOSTILE, subscribe=["<i>.*"]) as client:
+        browser.search("<i")
+        browser.wait_for("Not all matches fit", "Streams: 1", "Consumers: 200 of 211", "Connections of n1: 1")
+        browser.check_looks("search")
+        browser.follow(HOSTILE)
+        browser.wait_for(f"Connection {client.info['client_id']}", "<i>.*", "backlog 0 B")
+        browser.check_looks("connection")
+    browser.wait_for("Closed")
+    browser.wait_for(first.json(f"/connz?state=closed&cid={client.info['client_id']}")["connections"][0]["reason"])
+    browser.driver.back()
+    wait_for(lambda: browser.run("document.getElementById('search').value") == "<i", "the search again")
+    for address, words in (("search?search=absent", "Nothing found"), ("stream?acc=APP&stream=%", "No server leads"),
+                           ("connection?cid=99999", "no connection with"), ("consumer?acc", "Dropped messages")):
+        browser.driver.get(f"{console}#{address}")
+        browser.wait_for(words)
+    assert browser.driver.get_log("browser") == []
 
 
 def test_the_topology_has_hubs_above_and_leaf_nodes_below(browser, server_command):

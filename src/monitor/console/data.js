@@ -1,24 +1,37 @@
 // Reads the monitoring port, and turns counters into rates.
 
 /**
- * @typedef {{kind: string, severity: string, text: string, fix: string}} Diagnosis
+ * @typedef {{kind: string, severity: string, text: string, fix: string, account?: string, stream?: string,
+ *   consumer?: string, cid?: number}} Diagnosis
  * @typedef {{name?: string, address: string, state: string, software?: string, rtt?: number,
  *   pending_bytes: number}} Peer
  * @typedef {{name?: string, role: string, account: string, address: string, state: string, rtt?: number,
  *   pending_bytes: number}} Link
  * @typedef {{name: string, state: string, configured: boolean, address: string, server?: string, inbound: number,
  *   rtt?: number, pending_bytes: number}} Gateway
+ * @typedef {{by: string, window: number, keys: number, largest_key?: string, largest_held?: number,
+ *   blocking_seq?: number, blocking_deliveries?: number}} Order
+ * @typedef {{on: string, stored: number, dropped: number, error?: string, failing_since?: string}} DeadLetters
  * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,
- *   num_waiting: number}} Consumer
+ *   num_waiting: number, num_held?: number, num_dying?: number,
+ *   causes?: {kind: string, severity: string, text?: string, fix?: string}[], deliveries?: number,
+ *   delivered_seq?: number, ack_floor_seq?: number, last_delivery?: string, last_ack?: string,
+ *   max_ack_pending?: number, push_bound?: boolean, order?: Order, dead_letters?: DeadLetters,
+ *   config?: Record<string, unknown>}} Consumer
  * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
  *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
- *   consumers: Consumer[]}} Stream
+ *   consumers: Consumer[], first_seq?: number, last_seq?: number, num_subjects?: number,
+ *   sources?: {name: string, lag: number}[], config?: Record<string, unknown>}} Stream
  * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
  *   stop_reasons: Diagnosis[], peers: Peer[], gateways: Gateway[], leafnodes: number, links: Link[],
- *   jetstream_server?: string, streams?: Stream[]}} Diagz
+ *   jetstream_server?: string, streams?: Stream[], unlisted_streams?: number, unlisted_consumers?: number,
+ *   incomplete_servers?: string[], server_id: string, now: string}} Diagz
  * @typedef {{cid: number, kind: string, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
  *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
- *   out_msgs: number, subscriptions: number, type?: string, mqtt_client?: string, mqtt_version?: string}} Connection
+ *   out_msgs: number, subscriptions: number, type?: string, mqtt_client?: string, mqtt_version?: string,
+ *   in_bytes: number, out_bytes: number, idle: string, stalls?: number, stop?: string, reason?: string,
+ *   peer_pid?: number, peer_uid?: number, tls_version?: string, tls_cipher_suite?: string,
+ *   subscriptions_list_detail?: {subject: string, qgroup?: string, msgs: number}[]}} Connection
  * @typedef {{total: number, connections: Connection[] | null}} Connz
  * @typedef {{labels: Record<string, string>, value: number}} Sample
  * @typedef {{seconds: number, samples: Map<string, Sample[]>}} Scrape
@@ -29,6 +42,7 @@
  */
 
 const TIMEOUT_MS = 10_000;
+export const SUBSCRIPTIONS_MAX = 1000;
 
 const MQTT_COUNTERS = Object.entries({
   received_messages: "Published",
@@ -47,15 +61,41 @@ const MQTT_COUNTERS = Object.entries({
 /** @type {(path: string) => Promise<Response>} */
 async function get(path) {
   const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(TIMEOUT_MS) });
-  if (!response.ok) throw new Error(`${path} answers ${response.status}`);
+  if (!response.ok) throw new Error(`${path.split("?")[0]} answers ${response.status}`);
   return response;
 }
 
-/** @type {(withStreams: boolean) => Promise<Diagz>} */
-export const readDiagz = async (withStreams) => (await get(`diagz?streams=${withStreams}`)).json();
+/** @type {(parameters: Record<string, string>) => Promise<Diagz>} */
+const readDiagz = async (parameters) => (await get(`diagz?${new URLSearchParams(parameters)}`)).json();
 
-/** @type {(sort: string) => Promise<Connz>} */
-export const readConnz = async (sort) => (await get(`connz?auth=true&limit=100&sort=${sort}`)).json();
+/** @type {(parameters: Record<string, string>) => Promise<Connz>} */
+const readConnz = async (parameters) => (await get(`connz?auth=true&limit=100&${new URLSearchParams(parameters)}`)).json();
+
+/**
+ * A client can have a million subscriptions, so it is asked for their number first.
+ * @type {(cid: string) => Promise<Connz>}
+ */
+async function readConnection(cid) {
+  const connz = await readConnz({ cid, state: "all" });
+  const count = connz.connections?.[0]?.subscriptions ?? 0;
+  return count > 0 && count <= SUBSCRIPTIONS_MAX ? readConnz({ cid, state: "all", subs: "detail" }) : connz;
+}
+
+/** @type {(route: import("./routes.js").Route) => Promise<Connz> | undefined} */
+function readConnzFor({ name, sort, parameters }) {
+  if (name === "connection") return readConnection(parameters.cid);
+  return name === "connections" || name === "search" ? readConnz({ sort, ...parameters }) : undefined;
+}
+
+/**
+ * What a page shows, apart from the metrics.
+ * @type {(route: import("./routes.js").Route) => Promise<{diagz: Diagz, connz?: Connz}>}
+ */
+export async function readFor(route) {
+  const selection = route.name === "connection" ? {} : route.parameters;
+  const [diagz, connz] = await Promise.all([readDiagz({ streams: String(route.name === "streams"), ...selection }), readConnzFor(route)]);
+  return { diagz, connz };
+}
 
 /** @returns {Promise<Scrape>} */
 export async function scrape() {

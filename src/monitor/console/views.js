@@ -1,24 +1,23 @@
-// The content of each view.
+// The views of the whole server, and the table of all views.
+import { connectionTable, connectionView, connectionsView } from "./connection_views.js";
 import * as format from "./format.js";
-import { card, chart, diagnosis, html, note, severityOf, state, table, tile, topology, wideCard } from "./widgets.js";
+import { consumerTable, consumerView, countConsumers, incompleteServers, noJetStream, streamTable, streamView, streamsView } from "./stream_views.js";
+import { card, chart, diagnosis, html, note, severityOf, state, table, tile, topology, wideCard, wideNote } from "./widgets.js";
 
 /**
  * @typedef {import("./data.js").Diagz} Diagz
- * @typedef {{diagz: Diagz, points: import("./data.js").Point[], connz?: import("./data.js").Connz, sort: string}} Model
+ * @typedef {{diagz: Diagz, points: import("./data.js").Point[], connz?: import("./data.js").Connz,
+ *   route: import("./routes.js").Route}} Model
  */
 
-export const SORTS = new Map([
-  ["pending", "backlog"], ["msgs_from", "published"], ["msgs_to", "delivered"], ["subs", "subscriptions"], ["cid", "age"],
-]);
-
 /** @type {(list: import("./data.js").Diagnosis[]) => Element[]} */
-const diagnosesOrNone = (list) => (list.length > 0 ? list.map(diagnosis) : [note("No problems found.")]);
+const diagnosesOrNone = (list) => (list.length > 0 ? list.map((one) => diagnosis(one)) : [note("No problems found.")]);
 
 /** @type {(diagz: Diagz) => Element[]} */
 const stopVerdict = (diagz) => [
   html("p", {}, diagz.can_stop ? state("ok", "Yes.") : state("warning", "No."),
     diagz.can_stop ? " No stream would lose its quorum." : ""),
-  ...diagz.stop_reasons.map(diagnosis),
+  ...diagz.stop_reasons.map((one) => diagnosis(one)),
 ];
 
 /** @type {(diagz: Diagz) => boolean} */
@@ -118,69 +117,23 @@ function cluster({ diagz }) {
 }
 
 /** @type {(model: Model) => Element[]} */
-function connections({ connz, sort }) {
-  const rows = connz?.connections ?? [];
-  const choices = [...SORTS].map(([key, text]) =>
-    html("a", { href: `#connections/${key}`, ...(key === sort ? { "aria-current": "true" } : {}) }, text));
+function search({ diagz, connz }) {
+  const { streams: found = [], unlisted_streams: moreStreams = 0, unlisted_consumers: moreConsumers = 0 } = diagz;
+  const clients = connz?.connections ?? [];
+  const moreClients = (connz?.total ?? 0) - clients.length;
+  const consumers = countConsumers(found);
+  const cards = [
+    found.length > 0 ? wideCard(`Streams: ${format.part(found.length, moreStreams)}`, streamTable(found, diagz)) : "",
+    consumers > 0 ? wideCard(`Consumers: ${format.part(consumers, moreConsumers)}`, consumerTable(found)) : "",
+    clients.length > 0 ? wideCard(`Connections of ${diagz.server_name}: ${format.part(clients.length, moreClients)}`, connectionTable(clients)) : "",
+  ].filter((part) => typeof part !== "string");
+  const isCut = moreStreams + moreConsumers + moreClients > 0;
   return [
-    wideCard(`Connections: ${rows.length} of ${format.exact(connz?.total ?? 0)}`,
-      html("div", { class: "choices" }, "Sort by", ...choices),
-      table(rows, [
-        { title: "Id", cell: (one) => String(one.cid) },
-        { title: "Name", cell: (one) => one.mqtt_client ?? one.name ?? "" },
-        { title: "Type", cell: (one) => `${one.type ?? "leaf link"} ${one.mqtt_version ?? ""}` },
-        { title: "Backlog", cell: (one) => format.bytes(one.pending_bytes), number: true },
-        { title: "Published", cell: (one) => format.exact(one.in_msgs), number: true },
-        { title: "Delivered", cell: (one) => format.exact(one.out_msgs), number: true },
-        { title: "Subscriptions", cell: (one) => format.exact(one.subscriptions), number: true },
-        { title: "Account", cell: (one) => one.account ?? "" },
-        { title: "User", cell: (one) => one.authorized_user ?? "" },
-        { title: "Address", cell: (one) => `${one.ip.includes(":") ? `[${one.ip}]` : one.ip}:${one.port}` },
-        { title: "Library", cell: (one) => `${one.lang ?? ""} ${one.version ?? ""}` },
-        { title: "Round trip", cell: (one) => one.rtt ?? "", number: true },
-        { title: "Uptime", cell: (one) => one.uptime, number: true },
-      ])),
-  ];
-}
-
-/** @type {(stream: import("./data.js").Stream) => Element} */
-function followers(stream) {
-  const each = stream.followers.map(({ name, lag, current }) =>
-    current ? state("ok", `${name} `) : state("error", lag > 0 ? `${name} (${format.exact(lag)} behind) ` : `${name} (not current) `));
-  return html("span", {}, ...each);
-}
-
-/** @type {(model: Model) => Element[]} */
-function streams({ diagz }) {
-  if (!diagz.streams) {
-    const where = diagz.jetstream_server;
-    return [wideCard("Streams", note(where ? `Server ${where} has the streams: open its console.` : "JetStream is off, or does not answer."))];
-  }
-  const sorted = [...diagz.streams].sort((a, b) => a.account.localeCompare(b.account) || a.name.localeCompare(b.name));
-  const consumers = sorted
-    .flatMap((stream) => stream.consumers.map((one) => ({ ...one, stream, lag: one.num_pending + one.num_ack_pending })))
-    .sort((a, b) => b.lag - a.lag);
-  return [
-    wideCard("Streams", table(sorted, [
-      { title: "Stream", cell: (one) => one.name },
-      { title: "Account", cell: (one) => one.account },
-      { title: "Messages", cell: (one) => format.exact(one.messages), number: true },
-      { title: "Size", cell: (one) => format.bytes(one.bytes), number: true },
-      { title: "Consumers", cell: (one) => format.exact(one.consumer_count), number: true },
-      { title: "Leader", cell: (one) => one.leader ?? diagz.server_name },
-      { title: "Followers", cell: followers },
-    ])),
-    wideCard("Consumers, by lag", table(consumers, [
-      { title: "Consumer", cell: (one) => one.name },
-      { title: "Lag", cell: (one) => format.exact(one.lag), number: true },
-      { title: "Stream", cell: (one) => one.stream.name },
-      { title: "Account", cell: (one) => one.stream.account },
-      { title: "Undelivered", cell: (one) => format.exact(one.num_pending), number: true },
-      { title: "Unacknowledged", cell: (one) => format.exact(one.num_ack_pending), number: true },
-      { title: "Redelivered", cell: (one) => format.exact(one.num_redelivered), number: true },
-      { title: "Waiting pulls", cell: (one) => format.exact(one.num_waiting), number: true },
-    ])),
-    note("Each server lists up to 200 streams that it leads, and 200 consumers. A stream without a leader is under Diagnoses."),
+    ...(isCut ? [wideNote('Not all matches fit. Add a word, or put a whole name in quotes: "worker-1".')] : []),
+    ...(cards.length > 0 ? cards : [wideCard("Nothing found",
+      note("Each word must be part of a name, an account, a stream's subject, or a connection's id, user or address."),
+      note(`Only the connections of ${diagz.server_name} are searched.`), diagz.streams ? "" : noJetStream(diagz))]),
+    ...incompleteServers(diagz),
   ];
 }
 
@@ -192,4 +145,7 @@ function diagnoses({ diagz }) {
   ];
 }
 
-export const VIEWS = new Map(Object.entries({ overview, cluster, connections, streams, diagnoses }));
+export const VIEWS = new Map(Object.entries({
+  overview, cluster, diagnoses, search, connections: connectionsView, connection: connectionView,
+  streams: streamsView, stream: streamView, consumer: consumerView,
+}));

@@ -1,5 +1,7 @@
 // The building blocks of the views. Strings only ever become text nodes or attribute values, never markup.
 import * as format from "./format.js";
+import { KEPT_SECONDS } from "./history.js";
+import { connectionAddress, consumerAddress, streamAddress } from "./routes.js";
 
 /** @typedef {Node | string} Child */
 /** @typedef {Record<string, string | number>} Attributes */
@@ -27,22 +29,53 @@ export const wideCard = (title, ...children) => filled(card(title, ...children),
 /** @type {(text: string) => Element} */
 export const note = (text) => html("p", { class: "muted" }, text);
 
+/** @type {(text: string) => Element} */
+export const wideNote = (text) => html("p", { class: "muted wide" }, text);
+
+/** @type {(address: string, text: string) => Element} */
+export const anchor = (address, text) => html("a", { href: address }, text);
+
+/** @type {(kind: string, name: string, ...place: Child[]) => Element} */
+export const heading = (kind, name, ...place) =>
+  html("div", { class: "heading wide" },
+    html("h2", {}, html("span", { class: "muted" }, `${kind} `), html("bdi", {}, name)), html("p", { class: "muted" }, ...place));
+
+/**
+ * Pairs of a name and a value. Those with an empty value are left out.
+ * @type {(pairs: Child[][]) => Element}
+ */
+export const facts = (pairs) =>
+  html("dl", {}, ...pairs.filter(([, value]) => value !== "").flatMap(([name, value]) => [html("dt", {}, name), html("dd", { class: "scroll" }, value)]));
+
 /** @type {(severity: string, text: string) => Element} */
 export const state = (severity, text) => html("span", { class: `state ${severity}` }, text);
 
-/** @type {(label: string, value: string) => Element} */
-export const tile = (label, value) =>
-  html("div", { class: "card" }, html("span", { class: "muted" }, label), html("strong", {}, value));
+/** @type {(label: string, value: string, detail?: string) => Element} */
+export const tile = (label, value, detail) =>
+  html("div", { class: "card" }, html("span", { class: "muted" }, label), html("strong", {}, value), detail ? note(detail) : "");
 
-/** @type {(one: import("./data.js").Diagnosis) => Element} */
-export const diagnosis = (one) =>
+/** @type {(one: import("./data.js").Diagnosis) => Child} */
+function pageOf({ account, stream, consumer, cid }) {
+  if (cid) return anchor(connectionAddress(cid), "Show the connection");
+  if (!account || !stream) return "";
+  return consumer ? anchor(consumerAddress(account, stream, consumer), "Show the consumer") : anchor(streamAddress(account, stream), "Show the stream");
+}
+
+/** @type {(one: import("./data.js").Diagnosis, label?: string) => Element} */
+export const diagnosis = (one, label = one.severity) =>
   html("div", { class: `diagnosis ${one.severity}`, "data-kind": one.kind },
-    html("p", {}, state(one.severity, one.severity), " ", one.text), note(one.fix));
+    html("p", {}, state(one.severity, label[0].toUpperCase() + label.slice(1)), " ", one.text),
+    html("p", { class: "muted" }, one.fix, " ", pageOf(one)));
+
+/**
+ * @template Row
+ * @typedef {{title: string, cell: (row: Row) => Child, number?: boolean}} Column
+ */
 
 /**
  * @template Row
  * @param {Row[]} rows
- * @param {{title: string, cell: (row: Row) => Child, number?: boolean}[]} columns
+ * @param {Column<Row>[]} columns
  * @returns {Element}
  */
 export function table(rows, columns) {
@@ -50,25 +83,38 @@ export function table(rows, columns) {
   const head = columns.map(({ title, number }) => html("th", { scope: "col", class: number ? "number" : "" }, title));
   const body = rows.map((row) => html("tr", {}, ...columns.map(({ cell, number }) => {
     const content = cell(row);
-    return html("td", number ? { class: "number" } : { title: typeof content === "string" ? content : "" }, content);
+    return html("td", number ? { class: "number" } : { title: typeof content === "string" ? content : content.textContent ?? "" }, content);
   })));
   return html("div", { class: "scroll" }, html("table", {}, html("thead", {}, html("tr", {}, ...head)), html("tbody", {}, ...body)));
 }
 
 export const CHART_SECONDS = 120;
+// Readings are two seconds apart, or ten if the server is slow. A longer gap is a time when the page was not shown.
+const GAP_SECONDS = 15;
+const SERIES = ["first", "second", "third", "fourth"];
 
 /**
- * Two lines over the last CHART_SECONDS. An unknown value leaves a gap.
- * @param {import("./data.js").Point[]} points
- * @param {{name: string, value: (point: import("./data.js").Point) => number}[]} lines
+ * @template Point
+ * @typedef {{name: string, value: (point: Point, index: number) => number}} Line
+ */
+
+/**
+ * Up to four lines over the last `span` seconds. An unknown value leaves a gap. The top of the scale is a round number
+ * of the unit, which grows in steps of `step`, and at least `least`.
+ * @template {{seconds: number}} Point
+ * @param {Point[]} points
+ * @param {Line<Point>[]} lines
  * @param {(value: number) => string} text
+ * @param {{span?: number, step?: number, least?: number}} [options]
  * @returns {Element[]}
  */
-export function chart(points, lines, text) {
+export function chart(points, lines, text, { span = CHART_SECONDS, step = 1000, least = 0 } = {}) {
   const [left, right, top, bottom] = [56, 516, 8, 148];
-  const last = points[points.length - 1];
-  const highest = Math.max(0, ...lines.flatMap(({ value }) => points.map(value).filter(Number.isFinite))) || 1;
-  const decade = 10 ** Math.floor(Math.log10(highest));
+  const now = points[points.length - 1].seconds;
+  const values = lines.map(({ value }) => points.map(value));
+  const highest = Math.max(least, ...values.flat().filter(Number.isFinite)) || 1;
+  const unit = step ** Math.max(0, Math.floor(Math.log(highest) / Math.log(step)));
+  const decade = unit * 10 ** Math.floor(Math.log10(highest / unit));
   const scale = decade * ([1, 2, 4, 6, 8].find((factor) => factor * decade >= highest) ?? 10);
   /** @type {(value: number) => number} */
   const y = (value) => bottom - ((bottom - top) * value) / scale;
@@ -76,20 +122,31 @@ export function chart(points, lines, text) {
     svg("line", { class: "grid", x1: left, x2: right, y1: y(value), y2: y(value) }),
     svg("text", { x: left - 6, y: y(value) + 4, "text-anchor": "end" }, text(value)),
   ]);
-  parts.push(svg("text", { x: left, y: bottom + 16 }, "2 min ago"));
+  parts.push(svg("text", { x: left, y: bottom + 16 }, `${span / 60} min ago`));
   parts.push(svg("text", { x: right, y: bottom + 16, "text-anchor": "end" }, "now"));
-  const legend = lines.map(({ name, value }, index) => {
-    const series = index === 0 ? "first" : "second";
-    const steps = points.map((point, at) => {
-      if (!Number.isFinite(value(point))) return "";
-      const x = right - ((right - left) * (last.seconds - point.seconds)) / CHART_SECONDS;
-      return at > 0 && Number.isFinite(value(points[at - 1])) ? `L${x},${y(value(point))}` : `M${x},${y(value(point))}h0`;
+  const legend = lines.map(({ name }, index) => {
+    const own = values[index];
+    const steps = points.map(({ seconds }, at) => {
+      if (!Number.isFinite(own[at])) return "";
+      const x = right - ((right - left) * (now - seconds)) / span;
+      const goesOn = Number.isFinite(own[at - 1]) && seconds - points[at - 1].seconds < GAP_SECONDS;
+      return goesOn ? `L${x},${y(own[at])}` : `M${x},${y(own[at])}h0`;
     });
-    parts.push(svg("path", { class: `series ${series}`, d: steps.join("") }));
-    return html("span", { class: `legend ${series}` }, `${name} ${text(value(last))}`);
+    parts.push(svg("path", { class: `series ${SERIES[index]}`, d: steps.join("") }));
+    return html("span", { class: `legend ${SERIES[index]}` }, `${name} ${text(own[own.length - 1])}`);
   });
   const label = lines.map(({ name }) => name).join(" and ");
   return [html("p", {}, ...legend), svg("svg", { viewBox: "0 0 520 168", role: "img", "aria-label": label }, ...parts)];
+}
+
+/**
+ * A chart of counts, whose time grows with the history of its page.
+ * @typedef {import("./history.js").Reading} Reading
+ * @type {(readings: Reading[], lines: Line<Reading>[], text: (value: number) => string, step?: number) => Element[]}
+ */
+export function historyChart(readings, lines, text, step) {
+  const known = readings[readings.length - 1].seconds - readings[0].seconds;
+  return chart(readings, lines, text, { span: [CHART_SECONDS, 300, 600, 1200].find((span) => span >= known) ?? KEPT_SECONDS, step, least: 2 });
 }
 
 /** @type {(peer: {state: string}) => string} */
