@@ -9,30 +9,50 @@ namespace martlet::delivery {
 /// that waits for a slow region also keeps its messages from the subscribers next to it. So only a
 /// link that has lately taken kFastBytesPerMs is worth waiting for.
 ///
+/// A backlog gets kCheckMs to show that. Until a link has taken more than socket buffers can hold,
+/// nothing speaks for it, so meanwhile only a burst waits, and a gentler flow is queued.
+///
 /// Pure: milliseconds of any clock come with each call.
 class GatewayPace {
  public:
   static constexpr uint64_t kPeriodMs = 1000;
   static constexpr uint64_t kCheckMs = 50;
   static constexpr uint64_t kFastBytesPerMs = (uint64_t{16} << 20U) / 1000;
+  static constexpr uint64_t kBurstBytesPerMs = uint64_t{512} << 10U;
 
-  /// The previous link to that cluster was too slow. The buffers of a new socket make any link seem
-  /// fast for a moment, which would cost publishers that time after each redial.
-  void Distrust() { least_bytes_ = uint64_t{8} << 20U; }
-  bool is_distrusted() const { return least_bytes_ != 0; }
+  /// `sent_bytes` is the total since the connection began, here and below.
+  static bool IsUntried(uint64_t sent_bytes) { return sent_bytes < uint64_t{8} << 20U; }
 
-  /// The link has no backlog, so how little it takes says nothing about it.
-  void OnIdle(uint64_t sent_bytes, uint64_t now_ms) { before_ = latest_ = {sent_bytes, now_ms}; }
+  /// The previous link to that cluster was too slow. Without this, a flood would wait for kCheckMs
+  /// after each redial.
+  void Distrust() { is_distrusted_ = true; }
+  bool is_distrusted() const { return is_distrusted_; }
 
-  /// `sent_bytes` is the total since the connection began.
+  /// The link has no backlog, so what it takes says nothing about it.
+  void OnIdle(uint64_t sent_bytes, uint64_t pending_bytes, uint64_t now_ms) {
+    before_ = latest_ = {sent_bytes, now_ms};
+    idle_pending_bytes_ = pending_bytes;
+    is_burst_ = false;
+  }
+
+  /// Also true while it is too early to tell.
   bool IsFast(uint64_t sent_bytes, uint64_t now_ms) {
-    if (sent_bytes < least_bytes_) return false;
+    if (is_distrusted_ && IsUntried(sent_bytes)) return false;
     if (now_ms - latest_.ms >= kPeriodMs) {
       before_ = latest_;
       latest_ = {sent_bytes, now_ms};
     }
     const uint64_t passed_ms = now_ms - before_.ms;
-    return passed_ms < kCheckMs || (sent_bytes - before_.sent_bytes) / passed_ms >= kFastBytesPerMs;
+    return passed_ms < kCheckMs || HasKeptPace(sent_bytes, passed_ms);
+  }
+
+  bool IsWorthWaiting(uint64_t sent_bytes, uint64_t pending_bytes, uint64_t now_ms) {
+    if (!IsFast(sent_bytes, now_ms)) return false;
+    const uint64_t passed_ms = now_ms - before_.ms;
+    if (!IsUntried(sent_bytes) || passed_ms >= kCheckMs) return true;
+    // The present millisecond counts. A burst stays one when it stops because it waits.
+    is_burst_ |= pending_bytes >= idle_pending_bytes_ + (passed_ms + 1) * kBurstBytesPerMs;
+    return is_burst_ || HasKeptPace(sent_bytes, passed_ms + 1);
   }
 
  private:
@@ -41,9 +61,15 @@ class GatewayPace {
     uint64_t ms = 0;
   };
 
+  bool HasKeptPace(uint64_t sent_bytes, uint64_t passed_ms) const {
+    return sent_bytes - before_.sent_bytes >= passed_ms * kFastBytesPerMs;
+  }
+
   Sample before_;
   Sample latest_;
-  uint64_t least_bytes_ = 0;
+  uint64_t idle_pending_bytes_ = 0;
+  bool is_burst_ = false;
+  bool is_distrusted_ = false;
 };
 
 }  // namespace martlet::delivery

@@ -11,7 +11,10 @@
 namespace martlet::delivery {
 
 void GatewayRecipient::Deliver(const Message& message, std::string_view queues, Origin origin) {
-  if (outbound().pending_bytes() < kBacklogBytes) pace_.OnIdle(sent_bytes(), core_.timers.now());
+  // What an untried link takes before its queue is long may only have filled the socket buffers.
+  const uint64_t pending = outbound().pending_bytes();
+  if (pending < kBacklogBytes || (pending < limit() / 4 && GatewayPace::IsUntried(sent_bytes())))
+    pace_.OnIdle(sent_bytes(), pending, core_.timers.now());
   const std::string& account = core_.accounts[message.account].name;
   const bool is_ordinary = !message.subject.starts_with('$') && !message.is_private &&
                            !IsForClientsOnly(origin) && !queues.starts_with(kGatewayMark) &&

@@ -31,7 +31,10 @@ class GatewayRecipient : public Session {
   /// kGatewayMark.
   void Deliver(const Message& message, std::string_view queues, Origin origin);
   /// Whether publishers should wait for it; see GatewayPace.
-  bool is_full() { return outbound().pending_bytes() > limit() / 2 && IsFast(); }
+  bool is_full() {
+    const uint64_t pending = outbound().pending_bytes();
+    return pending > limit() / 2 && pace_.IsWorthWaiting(sent_bytes(), pending, core_.timers.now());
+  }
   /// Holds a publisher of that shard until there is room. False: it is already held.
   bool Hold(uint64_t publisher, unsigned shard);
 

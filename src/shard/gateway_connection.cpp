@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/heap_trim.h"
 #include "shard/gateways.h"
 #include "shard/shard.h"
 #include "transport/tls_context.h"
@@ -11,7 +12,14 @@ namespace martlet::shard {
 
 session::ShardContext& GatewayConnection::ContextOf(Shard& shard) { return shard.context(); }
 
-GatewayConnection::~GatewayConnection() { shard_.gateways().OnDestroyed(*this); }
+GatewayConnection::~GatewayConnection() {
+  // The next link may be on another shard, which cannot use what this one's heap keeps of the
+  // dropped output. So a slow region would cost max_pending on each shard.
+  if (session_.closing() &&
+      session_.close_reason() == proto::CloseReason::kSlowConsumerPendingBytes)
+    base::TrimHeap();
+  shard_.gateways().OnDestroyed(*this);
+}
 
 void GatewayConnection::Start(GatewayDial* dial) {
   using transport::TlsLayer;

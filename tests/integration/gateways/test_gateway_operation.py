@@ -180,12 +180,16 @@ def test_links_open_again_after_a_change_to_a_binary_that_cannot_keep_them(stage
 
 
 @pytest.mark.parametrize("bytes_per_second", [0, 100_000], ids=["stopped", "throttled"])
-def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connect, bytes_per_second):
-    world = stage.supercluster("M-M-M", relays=True, top=tenants() + "write_deadline: 1h",
+@pytest.mark.parametrize(("limit", "count", "size", "growth"), [
+    pytest.param("max_pending: 4MB", 1600, MIB // 16, 40 * MIB, id="small"),
+    pytest.param("", 1024, MIB // 4, 128 * MIB, id="default")])
+def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connect, bytes_per_second, limit, count,
+                                                                   size, growth):
+    world = stage.supercluster("M-M-M", relays=True, top=f"{tenants()}{limit}\nwrite_deadline: 1h",
                                env=countable_memory(), shards=2)
     (east,), (west,), (north,) = world.regions
     publisher, slow = connect(east), connect(west).subscribe("bulk")
-    others = [connect(server).subscribe("bulk") for server in (east, north)]
+    others = [connect(server).subscribe("bulk") for server in (east, east, north)]
     settle(publisher, slow, *others)
     if bytes_per_second:
         world.throttle("east", "west", bytes_per_second)
@@ -193,12 +197,11 @@ def test_a_slow_region_costs_bounded_memory_and_holds_no_publisher(stage, connec
         world.freeze("east", "west")
     links, before = ids_with(east, "north"), east.rss()
     east.reset_peak()
-    for number in range(1024):
-        publisher.publish("bulk", b"%-8d" % number + bytes(MIB // 4))
+    for number in range(count):
+        publisher.publish("bulk", b"%-8d" % number + bytes(size - 8))
         for subscriber in others:
             expect_delivery(int(subscriber.next().body[:8]) == number, f"another message than {number}")
-    # The next link may be on the other shard, while the first still keeps its free blocks.
-    assert east.peak_rss() - before < 160 * MIB or THREAD_SANITIZED
+    assert east.peak_rss() - before < growth or THREAD_SANITIZED
     east.wait_for_log("Slow Consumer Detected: MaxPending")
     figures = east.json("/varz")
     assert figures.get("stalled_clients", 0) == 0

@@ -258,6 +258,38 @@ TEST_F(GatewayPressure, ABurstWaitsForAFastRegionUntilThatStops) {
   EXPECT_FALSE(link.session.closing());
 }
 
+TEST_F(GatewayPressure, AnUntriedLinkThatOnlyFillsItsBuffersHoldsNobody) {
+  for (int i = 0; i < 40 && !link.session.closing(); ++i) {
+    Publish();
+    ASSERT_FALSE(client.session.paused());
+    if (i < 8) link.Take(400000);
+    world().Advance(4);
+  }
+  EXPECT_EQ(link.session.close_reason(), CloseReason::kSlowConsumerPendingBytes);
+}
+
+TEST_F(GatewayPressure, ABurstWaitsUntilAnUntriedLinkHasHadItsChance) {
+  for (int i = 0; i < 30 && !client.session.paused(); ++i) Publish();
+  world().Advance(40);
+  link.Take(1000);
+  EXPECT_TRUE(client.session.paused());
+  world().Advance(20);
+  EXPECT_FALSE(client.session.paused());
+  EXPECT_FALSE(link.session.closing());
+}
+
+TEST_F(GatewayPressure, AnyFlowWaitsAMomentForALinkThatHasCarriedMuch) {
+  for (int i = 0; i < 20; ++i) {
+    Publish();
+    link.Take();
+  }
+  for (int i = 0; i < 12 && !client.session.paused(); ++i) {
+    Publish();
+    world().Advance(2);
+  }
+  EXPECT_TRUE(client.session.paused());
+}
+
 TEST_F(GatewayPressure, TheBuffersOfTheNextLinkToASlowRegionHoldNobody) {
   link.session.Close(CloseReason::kSlowConsumerPendingBytes);
   Settle();
