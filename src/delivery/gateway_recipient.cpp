@@ -4,6 +4,7 @@
 #include "delivery/marked_queues.h"
 #include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
+#include "delivery/request_info.h"
 #include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/reserved.h"
@@ -22,6 +23,7 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
   if (is_ordinary) [[likely]] {
     AppendRouteMessage(message, account, queues, takes_headers_, outbound());
   } else {
+    if (IsFromLeaf(origin) && IsOfForeignUser(message)) return;
     AppendRewritten(message, queues, origin);
   }
   const uint64_t bytes = message.count * message.payload.size();
@@ -34,6 +36,19 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
   if (Logs(base::LogLevel::kTrace)) [[unlikely]]
     Log(base::LogLevel::kTrace, TraceOut("RMSG " + account + " " + std::string(message.subject)));
   AfterAppend();
+}
+
+// Of a message from a link. The servers here ignore such a request, and those of other clusters
+// could not tell that it has crossed one; see session::SystemRequests.
+bool GatewayRecipient::IsOfForeignUser(const Message& message) const {
+  if (!message.subject.starts_with("$SYS.REQ.ACCOUNT.") ||
+      core_.accounts[message.account].name != core_.options->system_account ||
+      !core_.options->access.operators.empty())
+    return false;
+  for (uint32_t i = 0; i < message.count; ++i) {
+    if (MayHaveRequestInfo(message.payload_line(i).substr(0, message.header_bytes))) return true;
+  }
+  return false;
 }
 
 void GatewayRecipient::AppendRewritten(Message message, std::string_view queues, Origin origin) {

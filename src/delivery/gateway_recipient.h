@@ -63,6 +63,7 @@ class GatewayRecipient : public Session {
  private:
   uint64_t limit() const { return static_cast<uint64_t>(core_.options->max_pending_bytes); }
   bool IsFast() { return pace_.IsFast(sent_bytes(), core_.timers.now()); }
+  bool IsOfForeignUser(const Message& message) const;
   [[gnu::noinline]] void AppendRewritten(Message message, std::string_view queues, Origin origin);
   void RewriteSubject(Message& message, std::string_view& queues);
   void RewriteReply(Message& message, Origin origin);

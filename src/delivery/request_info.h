@@ -9,6 +9,11 @@ namespace martlet::delivery {
 
 inline constexpr std::string_view kRequestInfoHeader = "Nats-Request-Info";
 
+/// For checks of access: a malformed block, which would hide the header from a parser, counts too.
+inline bool MayHaveRequestInfo(std::string_view block) {
+  return block.find(kRequestInfoHeader) != block.npos;
+}
+
 /// Appends a header block: `block`, which may be empty or malformed, with `info` as the only header
 /// that names a client. REQUIRES: `info` has no line end.
 void AppendWithRequestInfo(std::string_view block, std::string_view info, std::string& out);

@@ -3,11 +3,23 @@
 #include <memory>
 #include <string_view>
 
+#include "delivery/request_info.h"
 #include "json/reader.h"
+#include "proto/trace_headers.h"
 #include "session/gateway/gateway_context.h"
 #include "session/system/system_requests.h"
 
 namespace martlet::session {
+namespace {
+
+Whence WhenceOfCluster(ShardContext& context, std::string_view cluster) {
+  if (cluster == context.options->gateway.name) return Whence::kOwnCluster;
+  return context.gateway->replies.FindCluster(ReplyRouter::HashOf(cluster)) == nullptr
+             ? Whence::kBeyondLink
+             : Whence::kOtherCluster;
+}
+
+}  // namespace
 
 void LinkedServers::Open(AccountId system) {
   const Options& options = context_.settings->options;
@@ -89,10 +101,25 @@ Whence WhenceOf(ShardContext& context, const Message& message, const delivery::S
     if (name == "server") (void)json::ReadObject(value.text, take);
     if (message.subject.ends_with(".SHUTDOWN")) take(name, value);
   });
-  if (!names_server || cluster == context.options->gateway.name) return Whence::kOwnCluster;
-  return context.gateway->replies.FindCluster(ReplyRouter::HashOf(cluster)) == nullptr
-             ? Whence::kBeyondLink
-             : Whence::kOtherCluster;
+  return names_server ? WhenceOfCluster(context, cluster) : Whence::kOwnCluster;
+}
+
+bool IsAskedBeyondLink(ShardContext& context, const Message& request,
+                       const delivery::Source& source) {
+  using delivery::kRequestInfoHeader;
+  if (HasCrossedLink(request, source)) return true;
+  if (context.gateway == nullptr || !IsFromPeer(source.origin)) return false;
+  const std::string_view headers = request.payload.substr(0, request.header_bytes);
+  // The user may have written one of two.
+  if (headers.find(kRequestInfoHeader) != headers.rfind(kRequestInfoHeader)) return true;
+  std::string cluster;
+  bool names_server = false;  // Martlet's imports do so only with `share`
+  const auto take = [&](std::string_view name, const json::Value& value) {
+    names_server |= name == "server";
+    if (name == "cluster") cluster = value.text;
+  };
+  if (!json::ReadObject(proto::FindHeader(headers, kRequestInfoHeader), take).ok()) return true;
+  return names_server && WhenceOfCluster(context, cluster) == Whence::kBeyondLink;
 }
 
 void TellOfNewcomer(ShardContext& context) {

@@ -58,6 +58,10 @@ inline bool HasCrossedLink(const Message& message, const delivery::Source& sourc
 /// far a message has come.
 enum class Whence : uint8_t { kOwnCluster, kOtherCluster, kBeyondLink };
 Whence WhenceOf(ShardContext& context, const Message& message, const delivery::Source& source);
+/// The same for the user of a request that an import has made: a nats-server passes those of its
+/// links on to gateways. True if the header that names the user is unreadable.
+bool IsAskedBeyondLink(ShardContext& context, const Message& request,
+                       const delivery::Source& source);
 
 /// Has this server repeat its STATSZ event soon, for a server that has not heard it yet.
 void TellOfNewcomer(ShardContext& context);

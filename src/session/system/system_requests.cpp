@@ -9,6 +9,7 @@
 #include "auth/nkey.h"
 #include "base/ascii.h"
 #include "delivery/delivery.h"
+#include "delivery/request_info.h"
 #include "json/writer.h"
 #include "proto/trace_headers.h"
 #include "session/client/client_session.h"
@@ -101,7 +102,7 @@ void SystemRequests::Open() {
 // the name of its account may be that of a stranger here, unless names are public keys.
 bool SystemRequests::IsOfForeignUser(std::string_view headers) const {
   return context_.settings->options.access.operators.empty() &&
-         !proto::FindHeader(headers, "Nats-Request-Info").empty();
+         delivery::MayHaveRequestInfo(headers);
 }
 
 void SystemRequests::OnMessage(const Subscription&, const Message& message,
@@ -122,7 +123,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     }
     auto request = std::make_unique<SystemRequest>();
     request->subject = message.subject;
-    if (request->is_of_account() && HasCrossedLink(message, source) && IsOfForeignUser(headers))
+    if (request->is_of_account() && IsOfForeignUser(headers) &&
+        IsAskedBeyondLink(context_, message.Part(i, 1), source))
       continue;
     size_t& under_way = bytes_[request->is_of_account()];
     if (under_way >= kBytesMax) return;

@@ -148,6 +148,28 @@ def test_a_leaf_of_another_cluster_is_a_stranger_here_too(stage, own):
     assert replies(admin, f"$SYS.REQ.SERVER.{id_of(east)}.UPGRADE", body=b"{}")[0]["error"]["code"] == 400
 
 
+@pytest.mark.reference
+@pytest.mark.parametrize("mix", ["M-MM", "M-N", "N-MM"])
+def test_a_user_behind_a_leaf_learns_nothing_of_a_namesake_account_in_other_clusters(stage, own, mix):
+    world = stage.supercluster(mix, entries=1, hubs=True)
+    hub, count = world.servers[0], len(world.servers)
+    leaf = stage.node("leaf", stage.program("N"), top=tenants(), remotes=[remote(hub, user="sys", more="account: SYS")])
+    users = [User(server, "a") for server in world.servers]
+    wait_for_active([hub, leaf], count + 1)
+    stranger = User(leaf, "a").subscribe("answers")
+    # A parser of headers gives up at a status, and may take a line without a colon for a part of the next name.
+    for headers in (None, b"NATS/1.0 200\r\n\r\n", b"NATS/1.0\r\nodd\r\n\r\n"):
+        stranger.publish("$SYS.REQ.ACCOUNT.PING.CONNZ", b"", "answers", headers)
+    stranger.flush()
+    # The operator sees all, and asks later, so the answers to the stranger would have come.
+    ask(User(leaf, "sys"), "$SYS.REQ.ACCOUNT.A.CONNZ", count + 1)
+    answered = {json.loads(message.body)["server"]["name"] for message in stranger.received()}
+    # A hub that is a nats-server tells about itself, and lets its own users hear of the leaf.
+    assert answered <= ({"leaf", hub.name} if mix[0] == "N" else {"leaf"})
+    due = {server.name for server in world.servers} | ({"leaf"} if mix[0] == "N" else set())
+    assert ask(users[0], "$SYS.REQ.ACCOUNT.PING.CONNZ", len(due)).keys() == due
+
+
 @pytest.mark.parametrize("mix", mixes("MMM-M", "MMM-NNN"))
 def test_each_jetstream_keeps_to_itself_and_the_tools_see_all(stage, mix, request):
     # nats-servers ignore a server of another domain, but have counted its URL as a member of their meta group.
