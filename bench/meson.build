@@ -20,6 +20,8 @@ endforeach
 floor_relay = executable('floor-relay', 'floor_relay.cpp')
 stream_floor = executable('stream-floor', 'stream_floor.cpp', dependencies: threads_dep)
 executable('mqtt-load', 'mqtt/mqtt_load.cpp', build_by_default: false)
+executable('work-queue-load', 'streams/work_queue_load.cpp',
+  dependencies: [precompiled_dep, client_dep], build_by_default: false)
 if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
     args: pytest + [files('../tests/integration/test_floor_relay.py')],

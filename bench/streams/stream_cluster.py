@@ -72,8 +72,8 @@ class Client:
 
 
 @contextlib.contextmanager
-def cluster(command: list[str], jetstream: str = "") -> Iterator[list[Server]]:
-    """With a stream S. `jetstream` is added to that block of the configuration."""
+def cluster(command: list[str], jetstream: str = "", top: str = "", route_keys: str = "") -> Iterator[list[Server]]:
+    """With a stream S. The texts are added to `jetstream`, the top level and `cluster` in the configuration."""
     ports = [free_port() for _ in range(3)]
     routes = json.dumps([f"nats://127.0.0.1:{port}" for port in ports])
     with contextlib.ExitStack() as stack:
@@ -81,7 +81,7 @@ def cluster(command: list[str], jetstream: str = "") -> Iterator[list[Server]]:
             f'server_name: n{number}\nlisten: 127.0.0.1:{free_port()}\n'
             f'jetstream {{ store_dir: "{{dir}}/js"\n{jetstream} }}\n'
             "lame_duck_grace_period: 1s\nlame_duck_duration: 30s\n"
-            f"cluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes} }}\n")))
+            f"{top}\ncluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes}\n{route_keys} }}\n")))
             for number, port in enumerate(ports)]
         client = Client(servers)
         client.create("S")
