@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "jetstream/advisory.h"
+#include "jetstream/consumer/queue_admission.h"
+#include "jetstream/consumer/queue_settings.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "jetstream/upgrade/kept_stream.h"
@@ -253,6 +255,13 @@ ApiError Account::CheckRoomInCluster(const StreamConfig& config) const {
 ApiError Account::Adopt(Context& context, StreamDraft& draft, int64_t created_ns, Stream*& stream) {
   StreamConfig config = draft.config();
   if (ApiError error = CheckRestore(config)) return error;
+  const auto has_queue = [](const ConsumerRecord& one) { return one.queue.has_value(); };
+  if (const auto one = std::ranges::find_if(draft.consumers(), has_queue);
+      one != draft.consumers().end()) {
+    const bool is_ordered = one->config.metadata.contains(kOrderByKey);
+    if (ApiError error = AdmitQueueFeature(engine_, is_ordered ? kOrderByKey : kDeadLetterKey))
+      return error;
+  }
   if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
   if (!draft.Finish(name_, created_ns)) return CannotStore(config.name);
   stream = &Add(context, std::move(config), draft.TakeFiles(), created_ns, draft.TakeLog());

@@ -97,6 +97,8 @@ struct Context {
   std::map<std::string, Inlet, std::less<>>* prepared_inlets = nullptr;
   /// The stream or its consumers have changed in a way that those who copy it must look at.
   bool followers_outdated = false;
+  /// See ConsumerCheckpoint::SaveBeforeDeliveries().
+  bool holds_deliveries = false;
   /// A survey waits until the stream knows the time of its first message.
   bool wants_first_time = false;
 

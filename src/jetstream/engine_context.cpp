@@ -6,6 +6,7 @@
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/sources/external_origin.h"
 #include "jetstream/strands.h"
+#include "store/store_format.h"
 
 namespace martlet::jetstream {
 
@@ -54,6 +55,13 @@ void EngineContext::Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done
   base::Timer timer = base::Timer::Bind<&base::FiberQueue::WakeAll>(&awaiting);
   timers.Arm(timer, timeout_ms);
   while (timer.armed() && !closes && !is_done()) awaiting.Wait();
+}
+
+bool EngineContext::RaiseQueueFormat() {
+  if (has_queue_format_ || disk == nullptr) return true;
+  if (!store::RaiseFormat(*disk, store::Format::kQueues)) return false;
+  has_queue_format_ = true;
+  return true;
 }
 
 bool EngineContext::HasDiskRoom(uint64_t bytes) {

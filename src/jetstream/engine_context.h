@@ -131,6 +131,9 @@ struct EngineContext {
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
   /// written.
   bool HasDiskRoom(uint64_t bytes = 0);
+  /// Before a QueueRecord is stored. Also for one in memory, which an upgrade in place must not
+  /// pass to an earlier release. False: the disk says why.
+  bool RaiseQueueFormat();
 
  private:
   bool in_turn_ = false;
@@ -140,6 +143,7 @@ struct EngineContext {
   uint64_t free_bytes_ = 0;
   bool has_room_ = true;
   bool checks_room_ = false;
+  bool has_queue_format_ = false;
 };
 
 }  // namespace martlet::jetstream

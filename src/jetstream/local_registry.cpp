@@ -16,6 +16,7 @@ namespace {
 class LocalStreams final : public StreamRegistry {
  public:
   bool places_streams() const override { return false; }
+  std::string ServersWithoutQueues(const EngineContext&) const override { return {}; }
 
   void Create(const ApiRequest& request, StreamConfig config, bool pedantic,
               ApiAnswer& answer) const override {

@@ -190,6 +190,7 @@ void Strand::Deliver() {
     consumer.Deliver(kMessagesInTurn);
     return slice.has_room();
   });
+  if (std::exchange(holds_deliveries, false)) commits->Commit();
 }
 
 // Returns whether any of them has more to do.

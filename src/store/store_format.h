@@ -19,6 +19,7 @@ enum class Format : uint8_t {
   kEncoded = 4,    // files may be compressed or encrypted; the store never goes below this format
   kMember = 5,     // it has joined a cluster or promised to; for good, and it includes kEncoded
   kRaftFiles = 6,  // there may be several Raft logs, and payload files beside them
+  kQueues = 7,  // consumers may have held or dying messages; for good, and it includes all others
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.
@@ -34,7 +35,8 @@ bool RaiseFormat(Disk& disk, Format format);
 /// Returns to kPlain, unless the store has kEncoded or more. REQUIRES: there is no journal, and no
 /// checkpoint with changes.
 bool LowerFormat(Disk& disk);
-/// REQUIRES: the store is a member's, with one Raft log that refers to no payload file.
+/// From kRaftFiles only. REQUIRES: the store is a member's, with one Raft log that refers to no
+/// payload file.
 bool LowerFormatToMember(Disk& disk);
 
 }  // namespace martlet::store

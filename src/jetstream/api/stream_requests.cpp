@@ -10,6 +10,7 @@
 #include "jetstream/api/capacity_check.h"
 #include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/replication/notes.h"
 #include "subject/cluster_scope.h"
 #include "subject/subject.h"
@@ -203,6 +204,14 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
   json.EndObject();
 }
 
+// A consumer's key, such as `martlet.order_by`, would do nothing here.
+ApiError CheckStreamMetadata(const ApiRequest& request, const StreamConfig& config) {
+  const auto stored = request.account.listing().Find(config.name).config;
+  std::string wrong =
+      CheckOwnKeys(config.metadata, {}, stored != nullptr ? &stored->metadata : nullptr);
+  return wrong.empty() ? ApiError() : InvalidStream(std::move(wrong));
+}
+
 }  // namespace
 
 ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config) {
@@ -264,6 +273,7 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
   if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
+  if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
   request.registry().Create(request, config, config.pedantic, answer);
 }
 
@@ -271,6 +281,7 @@ void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
   if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
+  if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
   request.registry().Update(request, config, config.pedantic, answer);
 }
 

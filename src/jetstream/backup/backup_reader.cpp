@@ -6,6 +6,7 @@
 
 #include "archive/block_reader.h"
 #include "base/go_text.h"
+#include "jetstream/backup/consumer_entry.h"
 #include "jetstream/rfc3339.h"
 #include "json/reader.h"
 
@@ -209,6 +210,7 @@ absl::Status BackupReader::TakeConsumer(const archive::ArchiveEntry& entry) {
   const std::string label = "consumer " + base::GoQuote(name);
   ConsumerConfig config;
   archive::ConsumerState state;
+  std::optional<ConsumerRecord> own;
   bool has_config = false;
   bool has_state = false;
   std::string wrong;
@@ -221,6 +223,8 @@ absl::Status BackupReader::TakeConsumer(const archive::ArchiveEntry& entry) {
         } else if (json::NameMatches(member, "state")) {
           has_state = true;
           wrong = ReadState(value.text, state);
+        } else if (member == kOwnRecordMember) {
+          wrong = ReadFields(value.text, {.strict = false}, own.emplace());
         }
       });
   if (!read.ok()) wrong = std::string(read.status().message());
@@ -228,6 +232,7 @@ absl::Status BackupReader::TakeConsumer(const archive::ArchiveEntry& entry) {
   if (!has_config) return Wrong(label + " is missing config");
   if (!has_state) return Wrong(label + " is missing state");
   wrong = draft_.Add(name, std::max<int64_t>(entry.time_ns, 0), std::move(config), state);
+  if (wrong.empty() && own) wrong = draft_.SetQueuePosition(*std::move(own));
   return wrong.empty() ? absl::OkStatus()
                        : Wrong("failed to add consumer " + base::GoQuote(name) + ": " + wrong);
 }

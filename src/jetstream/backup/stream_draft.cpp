@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "jetstream/consumer/queue_settings.h"
 #include "jetstream/rfc3339.h"
 #include "json/writer.h"
 #include "store/subject_filter.h"
@@ -80,6 +81,24 @@ std::string StreamDraft::Add(std::string_view name, int64_t created_ns, Consumer
   return {};
 }
 
+std::string StreamDraft::SetQueuePosition(ConsumerRecord record) {
+  ConsumerRecord& last = consumers_.back();
+  QueueSettings settings;
+  if (std::string wrong = ReadQueueSettings(last.config, settings); !wrong.empty())
+    return "is not valid here: " + wrong;
+  if (!record.queue || record.delivered.size() != 2 || record.floor.size() != 2 ||
+      record.pending.size() % 3 != 0 || record.redelivered.size() % 2 != 0 ||
+      record.position() == 0 || last.config.ack_policy != AckPolicy::kExplicit)
+    return "has an invalid position";
+  last.delivered = std::move(record.delivered);
+  last.floor = std::move(record.floor);
+  last.pending = std::move(record.pending);
+  last.redelivered = std::move(record.redelivered);
+  last.queue = std::move(record.queue);
+  last.set_position(last.queue->next);
+  return {};
+}
+
 std::string StreamDraft::AddConsumer(std::string_view name, std::string_view meta,
                                      const std::string* position) {
   ForeignConsumer consumer;
@@ -125,8 +144,12 @@ uint64_t StreamDraft::CountWithoutInterest() const {
     for (size_t i = 0; i < consumer.redelivered.size(); i += 2) {
       delivered.insert(consumer.redelivered[i]);
     }
+    if (consumer.queue) {
+      ReadKeyList(consumer.queue->keys,
+                  [&](uint64_t sequence, KeyHash /*key*/) { delivered.insert(sequence); });
+    }
     const bool acks_each = consumer.config.ack_policy == AckPolicy::kExplicit;
-    const uint64_t first = acks_each ? consumer.next : consumer.floor.back() + 1;
+    const uint64_t first = acks_each ? consumer.position() : consumer.floor.back() + 1;
     const store::SubjectFilter wanted(consumer.config.AllFilters());
     for (const std::string& filter :
          wanted.all() ? std::vector<std::string>{">"} : wanted.filters()) {
@@ -155,7 +178,7 @@ uint64_t StreamDraft::CountWithoutInterest() const {
 bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
   const uint64_t last = log_->state().last_sequence;
   for (ConsumerRecord& consumer : consumers_) {
-    consumer.next = std::min(consumer.next, last + 1);
+    consumer.set_position(std::min(consumer.position(), last + 1));
     for (std::vector<uint64_t>* const position : {&consumer.delivered, &consumer.floor}) {
       position->back() = std::min(position->back(), last);
     }

@@ -58,7 +58,9 @@ class StreamDraft {
   /// refusing it.
   std::string Add(std::string_view name, int64_t created_ns, ConsumerConfig config,
                   const archive::ConsumerState& state);
-  /// The same for the files of nats-server: `meta.inf`, and `o.dat` if it is there. Call it after
+  /// Gives the last consumer the position of a record with a QueueRecord, and returns as Add().
+  std::string SetQueuePosition(ConsumerRecord record);
+  /// Add() for the files of nats-server: `meta.inf`, and `o.dat` if it is there. Call it after
   /// the last message. It also returns a text for a consumer that was added without its position.
   std::string AddConsumer(std::string_view name, std::string_view meta,
                           const std::string* position);

@@ -14,7 +14,48 @@ void AckState::NoteChanged(uint64_t sequence) {
   constexpr size_t kFew = 256;
   if (!changed_) return;
   changed_->push_back(sequence);
-  if (changed_->size() > kFew + pending_.size() + redelivered_.size()) changed_.reset();
+  if (changed_->size() > kFew + pending_.size() + redelivered_.size() + held()) changed_.reset();
+}
+
+void AckState::AllowAnyOrder(const KeyOrder* keys) {
+  keys_ = keys;
+  if (first_deliveries_ != nullptr) return;
+  first_deliveries_ = std::make_unique<absl::btree_multiset<uint64_t>>();
+  for (const auto& [sequence, pending] : pending_) first_deliveries_->insert(pending.delivery);
+}
+
+void AckState::OnOtherChange(uint64_t sequence) {
+  NoteChanged(sequence);
+  FindFloor();
+}
+
+void AckState::Revive(uint64_t sequence, uint64_t delivery, int64_t now_ns) {
+  if (!pending_.try_emplace(sequence, Pending{delivery, now_ns}).second) return;
+  first_deliveries_->insert(delivery);
+  // GiveUp() has counted a delivery that never was.
+  if (const auto found = redelivered_.find(sequence);
+      found != redelivered_.end() && --found->second == 0)
+    redelivered_.erase(found);
+  OnOtherChange(sequence);
+}
+
+void AckState::FindFloor() {
+  const auto below = [](uint64_t first, uint64_t last) {
+    return std::min(std::max<uint64_t>(first, 1) - 1, last);
+  };
+  floor_ = delivered_;
+  if (!pending_.empty()) {
+    floor_ = {below(*first_deliveries_->begin(), floor_.consumer),
+              below(pending_.begin()->first, floor_.stream)};
+  }
+  if (keys_ != nullptr && keys_->table().size() > 0)
+    floor_.stream = below(keys_->table().first(), floor_.stream);
+}
+
+void AckState::ErasePending(PendingMap::iterator pending) {
+  if (first_deliveries_ != nullptr) [[unlikely]]
+    first_deliveries_->erase(first_deliveries_->find(pending->second.delivery));
+  pending_.erase(pending);
 }
 
 uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
@@ -24,14 +65,19 @@ uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
     floor_ = delivered_;
     return delivery;
   }
+  const size_t before = pending_.size();
   pending_.try_emplace(pending_.end(), sequence, Pending{delivery, now_ns})->second.time_ns =
       now_ns;
+  if (first_deliveries_ != nullptr && pending_.size() > before) [[unlikely]]
+    first_deliveries_->insert(first_deliveries_->end(), delivery);
   NoteChanged(sequence);
   return delivery;
 }
 
 // The floor moves only when the gap behind it closes.
 void AckState::MoveFloor(uint64_t sequence, uint64_t delivery) {
+  if (first_deliveries_ != nullptr) [[unlikely]]
+    return FindFloor();
   if (pending_.empty()) {
     floor_ = delivered_;
     return;
@@ -47,7 +93,7 @@ bool AckState::Ack(uint64_t sequence) {
   const auto found = pending_.find(sequence);
   if (found == pending_.end()) return false;
   const uint64_t delivery = found->second.delivery;
-  pending_.erase(found);
+  ErasePending(found);
   NoteChanged(sequence);
   MoveFloor(sequence, delivery);
   return true;
@@ -79,9 +125,10 @@ void AckState::Postpone(uint64_t sequence, int64_t time_ns) {
 }
 
 void AckState::GiveUp(uint64_t sequence) {
-  pending_.erase(sequence);
+  if (const auto found = pending_.find(sequence); found != pending_.end()) ErasePending(found);
   NotAgain(sequence);
   CountAgain(sequence);
+  if (first_deliveries_ != nullptr) FindFloor();
 }
 
 void AckState::Forget(uint64_t sequence) {
@@ -98,13 +145,14 @@ void AckState::ForgetBelow(uint64_t sequence) {
       floor_.consumer = std::max(floor_.consumer, first->second.delivery);
       Forget(first->first);
       NoteChanged(first->first);
-      pending_.erase(pending_.begin());
+      ErasePending(first);
     }
     floor_.stream = sequence - 1;
   }
   while (!redelivered_.empty() && redelivered_.begin()->first < sequence) {
     Forget(redelivered_.begin()->first);
   }
+  if (first_deliveries_ != nullptr) return FindFloor();
   if (pending_.empty()) floor_ = delivered_;
 }
 

@@ -3,10 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
 #include <absl/container/btree_map.h>
+#include <absl/container/btree_set.h>
+
+#include "jetstream/consumer/key_order.h"
 
 namespace martlet::jetstream {
 
@@ -44,6 +48,17 @@ class AckState {
   bool WasRedelivered(uint64_t sequence) const { return redelivered_.contains(sequence); }
   /// How often it was delivered again.
   uint64_t Redeliveries(uint64_t sequence) const;
+
+  /// Until the next Start() or Restore(), first deliveries may come in any order, and the floor
+  /// stays below all messages of `keys`. That is borrowed, and may be null.
+  void AllowAnyOrder(const KeyOrder* keys);
+  /// Messages that wait for their keys, and those of them that may be delivered.
+  size_t held() const { return keys_ == nullptr ? 0 : keys_->held(); }
+  size_t ready() const { return keys_ == nullptr ? 0 : keys_->ready(); }
+  /// Something else has changed that is stored about the message. REQUIRES: AllowAnyOrder().
+  void OnOtherChange(uint64_t sequence);
+  /// Waits again for a message that was given up. REQUIRES: AllowAnyOrder().
+  void Revive(uint64_t sequence, uint64_t delivery, int64_t now_ns);
 
   /// Records a delivery and returns its number. Without `awaits_ack` it counts as acknowledged.
   uint64_t Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack);
@@ -91,6 +106,8 @@ class AckState {
 
  private:
   void MoveFloor(uint64_t sequence, uint64_t delivery);
+  void FindFloor();
+  void ErasePending(PendingMap::iterator pending);
   void NoteChanged(uint64_t sequence);
 
   SequencePair delivered_;
@@ -101,6 +118,9 @@ class AckState {
   absl::btree_map<uint64_t, uint64_t> again_;
   absl::btree_map<uint64_t, uint64_t> tickets_;
   std::optional<std::vector<uint64_t>> changed_;
+  // See AllowAnyOrder().
+  std::unique_ptr<absl::btree_multiset<uint64_t>> first_deliveries_;  // of the pending messages
+  const KeyOrder* keys_ = nullptr;
 };
 
 }  // namespace martlet::jetstream

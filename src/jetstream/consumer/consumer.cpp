@@ -7,28 +7,15 @@
 #include <utility>
 
 #include "base/go_parse.h"
-#include "base/go_text.h"
 #include "jetstream/account.h"
+#include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
 #include "jetstream/rfc3339.h"
-#include "jetstream/sources/origin_messages.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
 namespace {
-
-struct ResetBody {
-  using IsObject = void;
-  uint64_t sequence = 0;
-  bool any_policy = false;  // ours, not the reference's
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("seq", self.sequence);
-    field("any_policy", self.any_policy);
-  }
-};
 
 template <class... Numbers>
 void AppendTokens(std::string& subject, Numbers... numbers) {
@@ -74,9 +61,10 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
       cursor_(stream.log(), config_) {
   cursor_.Restore(record);
   acks_.Restore(record);
+  RestoreFeatures(record);
   Begin();
   // The other replicas need to know which pull requests this leader has.
-  if (!HasPositionOf(record) || config_ != record.config ||
+  if (queue_ != nullptr || !HasPositionOf(record) || config_ != record.config ||
       (context_.commits->has_log() && !config_.is_push()))
     checkpoint_.ChangeAll();
   pull_.Inherit(record.pulls);
@@ -167,6 +155,7 @@ std::string Consumer::StateText(bool& change) const {
 
 ConsumerRecord Consumer::Record() const {
   ConsumerRecord record = {.name = name_, .created_ns = created_ns_, .config = config_};
+  if (queue_ != nullptr) record.queue = queue_->Record(nullptr);
   cursor_.Record(record);
   acks_.Record(record);
   return record;
@@ -175,6 +164,7 @@ ConsumerRecord Consumer::Record() const {
 ConsumerChange Consumer::Change() const {
   ConsumerChange change = {.next = cursor_.next()};
   acks_.Record(change);
+  if (queue_ != nullptr) change.queue = queue_->Record(&change.messages);
   return change;
 }
 
@@ -235,13 +225,22 @@ void Consumer::OnStored(uint64_t sequence, std::string_view subject) {
 
 void Consumer::OnRemoved(uint64_t sequence, std::string_view subject) {
   cursor_.OnRemoved(sequence, subject);
+  if (queue_ != nullptr) [[unlikely]]
+    queue_->OnRemoved(sequence);
   acks_.OnRemoved(sequence);
   if (pace_timer_.armed()) WantDelivery();  // it may be the message that is held
 }
 
 void Consumer::OnPurging(uint64_t sequence, std::string_view subject) {
   cursor_.OnRemoved(sequence, subject);
+  if (queue_ != nullptr) [[unlikely]]
+    queue_->OnRemoved(sequence);
   acks_.OnPurging(sequence);
+}
+
+void Consumer::OnEmptied() {
+  cursor_.OnEmptied();
+  if (queue_ != nullptr) queue_->OnEmptied();
 }
 
 void Consumer::FollowPurges() {
@@ -257,7 +256,7 @@ bool Consumer::Needs(uint64_t sequence, std::string_view subject) const {
   if (!cursor_.filter().Matches(subject)) return false;
   if (sequence > acks_.state().floor().stream &&
       (config_.ack_policy != AckPolicy::kExplicit || sequence >= cursor_.next() ||
-       acks_.state().IsPending(sequence))) {
+       acks_.state().IsPending(sequence) || (queue_ != nullptr && queue_->IsHeld(sequence)))) {
     return true;
   }
   return acks_.state().WasRedelivered(sequence);
@@ -292,28 +291,24 @@ void Consumer::CheckInterest() {
 
 Consumer::Found Consumer::FindNext(NextDelivery& next) {
   if (acks_.FindAgain(next)) return Found::kMessage;
-  if (acks_.state().has_again()) return RetryRead();
+  if (acks_.state().has_again()) return Found::kUnreadable;
   if (acks_.full()) return Found::kBlocked;
   next = {};
+  if (queue_ != nullptr && queue_->order() != nullptr) [[unlikely]]
+    return queue_->order()->FindNext(queue_->settings().window, next);
   const store::MessageLog& log = stream_.log();
   while (cursor_.has_selected()) {
     if (stream_.IsHidden(cursor_.next_selected())) return Found::kNothing;
     if (log.Read(cursor_.next_selected(), next.message)) return Found::kMessage;
-    if (!stream_.DropDamaged(cursor_.next_selected())) return RetryRead();
+    if (!stream_.DropDamaged(cursor_.next_selected())) return Found::kUnreadable;
   }
   while (cursor_.undelivered() > 0) {
     const uint64_t sequence = cursor_.NextMatch();
     if (stream_.IsHidden(sequence)) break;
     if (log.Read(sequence, next.message)) return Found::kMessage;
-    if (!stream_.DropDamaged(sequence)) return RetryRead();
+    if (!stream_.DropDamaged(sequence)) return Found::kUnreadable;
   }
   return Found::kNothing;
-}
-
-// Nothing else tells when the disk can be read again.
-Consumer::Found Consumer::RetryRead() {
-  context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
-  return Found::kBlocked;
 }
 
 void Consumer::Deliver(size_t messages_max) {
@@ -335,6 +330,8 @@ void Consumer::Deliver(size_t messages_max) {
     context_.steps += StepsFor(next.message.body.size());
     if (!Send(next)) break;
   }
+  // Nothing else tells when the disk can be read again.
+  if (found == Found::kUnreadable) context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
   // Waiting clients learn what has become of their requests.
   if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
 }
@@ -349,7 +346,7 @@ void Consumer::CheckRequests(bool at_end) {
 
 bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
-  const uint64_t left = cursor_.undelivered() - (next.again ? 0 : 1);
+  const uint64_t left = undelivered() - (next.again ? 0 : 1);
   std::string& ack = context_.text_buffer.assign("$JS.ACK.").append(shared_.scope());
   AppendTokens(ack, next.deliveries, message.sequence, acks_.state().delivered().consumer + 1,
                message.time_ns, left);
@@ -386,7 +383,11 @@ bool Consumer::Send(const NextDelivery& next) {
 
   const uint64_t sequence = message.sequence;
   const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
-  if (!next.again) cursor_.Advance(sequence);
+  if (!next.again && !next.was_held) cursor_.Advance(sequence);
+  if (queue_ != nullptr && queue_->order() != nullptr) [[unlikely]] {
+    queue_->order()->OnDelivered(next);
+    checkpoint_.SaveBeforeDeliveries();
+  }
   acks_.OnDelivered(next, now);
   pace_.OnSent(message, next.again, now);
 
@@ -464,6 +465,7 @@ bool Consumer::CheckInactive() {
 void Consumer::Finish(std::string_view status, bool with_rest) {
   pull_.Finish(status, with_rest);
   if (with_rest) return;  // the server stops; the consumer stays
+  if (queue_ != nullptr) queue_->OnDeleted();
   shared_.Tell("DELETED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "delete"); });
 }
@@ -471,129 +473,6 @@ void Consumer::Finish(std::string_view status, bool with_rest) {
 void Consumer::Resign() {
   if (context_.records_pulls) pull_.requests().DropRecorded();
   pull_.Finish("409 Leadership Change", true);
-}
-
-void Consumer::Update(ConsumerConfig config) {
-  const bool new_filters = config.AllFilters() != config_.AllFilters();
-  const bool new_subject = config.deliver_subject != config_.deliver_subject;
-  const bool new_rate = config.rate_limit_bps != config_.rate_limit_bps;
-  // A new threshold counts from now; else the update itself could delete the consumer.
-  if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
-  config.pause_until = config_.pause_until;
-  if (new_filters) stream_.jobs().FinishForConsumers();
-  FollowPurges();
-  UnlistPush();
-  config_ = std::move(config);
-  ListPush();
-  checkpoint_.ChangeAll();
-  acks_.OnUpdate();
-  if (paused()) TellPause();
-  SetIdleLimit();
-  if (new_rate) SetRate();
-  pull_.OnUpdate();
-  if (new_filters) {
-    store::SubjectFilter before = filter();
-    cursor_.SetFilter(config_);
-    stream_.consumers().OnNewFilter(*this);
-    stream_.OnInterestLost(std::move(before), FirstNeeded());
-  }
-  if (new_subject) {
-    acks_.RedeliverAll();
-    push_.Unbind();
-    shared_.Touch();
-  }
-  CheckInterest();
-  ArmIdleTimer();
-  if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + 100 * kMillisecondNs);
-  WantDelivery();
-}
-
-void Consumer::Pause(const std::string& until) {
-  const int64_t before = pause_until_ns_;
-  pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
-  config_.pause_until = paused() ? until : "";
-  checkpoint_.ChangeAll();
-  if (pause_until_ns_ == before) return;
-  paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
-  TellPause();
-  WantDelivery();
-}
-
-void Consumer::OnPauseTimer() {
-  if (paused()) return context_.ArmAt(pause_timer_, pause_until_ns_);
-  TellPause();
-  WantDelivery();
-}
-
-void Consumer::TellPause() {
-  shared_.Tell("PAUSE", "consumer_pause", [&](json::Writer& json) {
-    json.Member("paused", paused());
-    json.Member("pause_until",
-                std::string_view(pause_until_ns_ == 0 ? "0001-01-01T00:00:00Z"
-                                                      : base::GoTime(pause_until_ns_)));
-  });
-}
-
-std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool any_policy) {
-  const auto refused = [](const char* why) {
-    return ApiError{10204, std::string("invalid reset: ") + why};
-  };
-  FollowPurges();
-  const DeliverPolicy policy = any_policy ? DeliverPolicy::kAll : config_.deliver_policy;
-  if (sequence == 0) {
-    sequence = acks_.state().floor().stream + 1;
-  } else if (policy == DeliverPolicy::kByStartSequence) {
-    if (sequence < config_.start_sequence) return refused("below start seq");
-  } else if (policy == DeliverPolicy::kByStartTime) {
-    const int64_t start = ParseTime(config_.start_time).value_or(0);
-    if (sequence < stream_.log().FromTime(start)) return refused("below start time");
-  } else if (policy != DeliverPolicy::kAll) {
-    return refused("not allowed");
-  }
-  stream_.jobs().FinishForConsumers();
-  checkpoint_.ChangeAll();
-  next = sequence;
-  const uint64_t first_needed = FirstNeeded();
-  cursor_.Reset(sequence, policy == DeliverPolicy::kLastPerSubject);
-  // Nobody answers for the old window.
-  if (config_.may_feed_stream()) push_.Start(context_.now());
-  acks_.Start(sequence - 1);
-  stream_.OnInterestLost(filter(), first_needed);
-  WantDelivery();
-  return std::nullopt;
-}
-
-void Consumer::OnReset(const Incoming& message) {
-  if (message.reply.empty()) return;
-  std::string body;
-  json::Writer json(body);
-  json.BeginObject();
-  json.Member("type", "io.nats.jetstream.api.v1.consumer_reset_response");
-  std::optional<ApiError> error;
-  ResetBody request;
-  uint64_t next = 0;
-  if (!HasApiLevel(message.headers)) {
-    error = ApiError{10185, "JetStream minimum api level required", 412};
-  } else if (std::string wrong =
-                 message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request);
-             !wrong.empty()) {
-    error = InvalidJson(wrong);
-  } else {
-    error = Reset(request.sequence, next, request.any_policy);
-  }
-  if (error) {
-    WriteError(*error, json);
-  } else {
-    WriteInfo(json);
-  }
-  json.Member("reset_seq", next);
-  json.EndObject();
-  std::string headers;
-  // A source that does not know its origin yet sends the header without a value.
-  if (!error && message.headers.find(kIdentityHeader) != std::string_view::npos) {
-    AddHeader(headers, kIdentityHeader, StreamIdentity(stream_.created_ns()));
-  }
-  context_.Send(stream_.account_id(), message.reply, headers, body);
 }
 
 }  // namespace martlet::jetstream

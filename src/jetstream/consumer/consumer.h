@@ -27,6 +27,8 @@
 namespace martlet::jetstream {
 
 struct ConsumerRow;
+class QueueFeatures;
+struct QueueSettings;
 class Stream;
 
 /// Delivers messages of a stream to the subscribers of a subject (push) or on request (pull), and
@@ -36,7 +38,8 @@ class Stream;
 /// turns, when the messages are stored.
 ///
 /// It connects its parts: ConsumerAcks or ConsumerCursor names the next message, and PullDelivery
-/// or PushDelivery decides where and when it goes.
+/// or PushDelivery decides where and when it goes. QueueFeatures adds order per key and dead
+/// letters.
 ///
 /// Ownership:  its stream's.
 /// Thread:     that of the engine.
@@ -67,6 +70,10 @@ class Consumer {
 
   /// The configuration is complete and checked, and may take the place of the present one.
   void Update(ConsumerConfig config);
+  /// The `martlet.` keys that are in force.
+  QueueSettings features() const;
+  /// Before the Update() that brings those keys. Returns why not, or an empty text.
+  std::string SetFeatures(const QueueSettings& settings);
   /// The members of an answer about this consumer, behind the type.
   void WriteInfo(json::Writer& json);
   void FillRow(ConsumerRow& row) const;
@@ -121,7 +128,7 @@ class Consumer {
   /// A purge is about to remove the message, or has removed all. FollowPurges() comes next.
   void OnPurging(uint64_t sequence, std::string_view subject);
   WorkList<Consumer>::Entry& purged() { return purged_; }
-  void OnEmptied() { cursor_.OnEmptied(); }
+  void OnEmptied();
   /// Moves up to where the last purge has left the stream. A purge calls it only for consumers that
   /// have lost messages; the others call it themselves before they use their position.
   void FollowPurges();
@@ -147,8 +154,11 @@ class Consumer {
  private:
   friend class StreamMemory;
 
-  enum class Found : uint8_t { kMessage, kNothing, kBlocked };
+  using Found = FoundDelivery;
 
+  /// With the held messages.
+  uint64_t undelivered() const { return cursor_.undelivered() + acks_.state().held(); }
+  void RestoreFeatures(const ConsumerRecord& record);
   void Begin();
   bool HasPositionOf(const ConsumerRecord& record) const;
   /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
@@ -161,7 +171,6 @@ class Consumer {
 
   void SetRate();
   Found FindNext(NextDelivery& next);
-  Found RetryRead();
   /// Returns false if no client can take the message now.
   bool Send(const NextDelivery& next);
 
@@ -187,6 +196,7 @@ class Consumer {
   ConsumerAcks acks_{shared_, cursor_, checkpoint_};
   PullDelivery pull_{shared_, cursor_, acks_.state()};
   PushDelivery push_{shared_, acks_.state()};
+  std::unique_ptr<QueueFeatures> queue_;
 
   DeliveryPace pace_;
   WorkList<Consumer>::Entry idle_{*this};

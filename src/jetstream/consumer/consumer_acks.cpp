@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/go_parse.h"
 #include "jetstream/advisory.h"
+#include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/stream/stream.h"
 
@@ -90,9 +91,29 @@ void ConsumerAcks::Resume(int64_t delivered_at_ns, int64_t acked_at_ns,
   delivered_at_ns_ = delivered_at_ns;
   acked_at_ns_ = acked_at_ns;
   for (const uint64_t sequence : again) {
-    if (state_.IsPending(sequence)) state_.Again(sequence);
+    if (IsWithWorker(sequence)) state_.Again(sequence);
   }
   if (state_.has_again()) consumer_.WantDelivery();
+}
+
+bool ConsumerAcks::IsDying(uint64_t sequence) const {
+  return queue_ != nullptr && queue_->IsDying(sequence);
+}
+
+bool ConsumerAcks::IsWithWorker(uint64_t sequence) const {
+  return state_.IsPending(sequence) && !state_.IsAgain(sequence) && !IsDying(sequence);
+}
+
+// A lower max_deliver ends the messages that wait for a retry, even if nobody pulls. A worker that
+// has one may finish it.
+void ConsumerAcks::OnUpdate() {
+  ListDeadlines();
+  if (queue_ == nullptr) return;
+  std::vector<uint64_t> waiting = state_.ListAgain();
+  for (const auto& [sequence, pending] : state_.pending()) {
+    if (pending.time_ns > context_.now() && IsWithWorker(sequence)) waiting.push_back(sequence);
+  }
+  for (const uint64_t sequence : waiting) GiveUpIfExhausted(sequence);
 }
 
 void ConsumerAcks::Record(ConsumerRecord& record) const {
@@ -152,6 +173,7 @@ bool ConsumerAcks::FindAgain(NextDelivery& next) {
       return true;
     }
     if (consumer_.stream().log().Has(sequence) && !consumer_.stream().DropDamaged(sequence)) break;
+    if (queue_ != nullptr) queue_->OnRemoved(sequence);
     state_.Ack(sequence);
   }
   return false;
@@ -179,7 +201,9 @@ void ConsumerAcks::Pass(uint64_t sequence) {
 }
 
 void ConsumerAcks::RedeliverAll() {
-  for (const auto& [sequence, pending] : state_.pending()) state_.Again(sequence);
+  for (const auto& [sequence, pending] : state_.pending()) {
+    if (!IsDying(sequence)) state_.Again(sequence);
+  }
 }
 
 std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
@@ -196,16 +220,14 @@ std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
   } else if (text.starts_with("-NAK")) {
     Reject(ack.stream_sequence, ack.consumer_sequence, ack.deliveries, text.substr(4));
   } else if (text == "+WPI") {
+    if (queue_ != nullptr && queue_->order() != nullptr)
+      queue_->order()->OnProgress(ack.stream_sequence, ack.deliveries);
     const int64_t now = context_.now();
     state_.Postpone(ack.stream_sequence, now);
     AddDeadline(ack.stream_sequence, now);  // it ends a longer NAK delay
   } else if (text.starts_with("+TERM")) {
-    answers = ack.stream_sequence < cursor_.next();
-    if (answers) {
-      TellTerminated(ack.stream_sequence, ack.consumer_sequence, ack.deliveries,
-                     base::Trim(text.substr(5)));
-      Settle(ack.stream_sequence, ack.consumer_sequence);
-    }
+    answers = Terminate(ack.stream_sequence, ack.consumer_sequence, ack.deliveries,
+                        base::Trim(text.substr(5)));
   }
   if (answers && !message.reply.empty()) {
     context_.Send(consumer_.stream().account_id(), message.reply, {}, {});
@@ -215,11 +237,39 @@ std::optional<std::string_view> ConsumerAcks::OnAck(const Incoming& message) {
 
 bool ConsumerAcks::Acknowledge(uint64_t sequence, uint64_t delivery, uint64_t deliveries) {
   if (sequence >= cursor_.next() && !config_.flow_control) return false;
+  if (queue_ != nullptr && queue_->order() != nullptr) [[unlikely]] {
+    if (queue_->IsHeld(sequence)) return false;
+    queue_->order()->OnFinalAnswer(sequence, deliveries);
+  }
   if (config_.ack_policy == AckPolicy::kExplicit && state_.IsPending(sequence)) {
     Sample(sequence, delivery, deliveries);
   }
   Settle(sequence, delivery);
   return true;
+}
+
+bool ConsumerAcks::Terminate(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
+                             std::string_view text) {
+  if (sequence >= cursor_.next() || (queue_ != nullptr && queue_->IsHeld(sequence))) return false;
+  if (queue_ != nullptr && queue_->order() != nullptr)
+    queue_->order()->OnFinalAnswer(sequence, deliveries);
+  if (IsDying(sequence)) return true;
+  TellTerminated(sequence, delivery, deliveries, text);
+  // One that was given up is still in a work queue, and must not leave without its copy.
+  const bool is_open = state_.IsPending(sequence) || state_.WasRedelivered(sequence);
+  if (queue_ == nullptr || !is_open || !queue_->OnTerminated(sequence, text)) {
+    Settle(sequence, delivery);
+    return true;
+  }
+  consumer_.Touch();
+  state_.Revive(sequence, std::min(delivery, state_.delivered().consumer), context_.now());
+  state_.NotAgain(sequence);
+  return true;
+}
+
+void ConsumerAcks::OnCopyStored(uint64_t sequence) {
+  checkpoint_.Change();
+  Settle(sequence, 0);
 }
 
 void ConsumerAcks::Settle(uint64_t sequence, uint64_t delivery) {
@@ -228,6 +278,8 @@ void ConsumerAcks::Settle(uint64_t sequence, uint64_t delivery) {
   acked_at_ns_ = context_.now();
   std::vector<uint64_t> others;
   if (config_.ack_policy == AckPolicy::kExplicit) {
+    if (queue_ != nullptr) [[unlikely]]
+      queue_->OnEnded(sequence);
     state_.Ack(sequence);
   } else {
     bool changed = false;
@@ -260,6 +312,11 @@ void ConsumerAcks::Sample(uint64_t sequence, uint64_t delivery, uint64_t deliver
 
 void ConsumerAcks::Reject(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
                           std::string_view text) {
+  if (queue_ != nullptr) {
+    if (queue_->order() != nullptr) queue_->order()->OnRejected(sequence, deliveries);
+    // A NAK that comes late must not take the message from the worker that has it now.
+    if (IsDying(sequence) || deliveries <= state_.Redeliveries(sequence)) return;
+  }
   if (delivery <= state_.floor().consumer || delivery > state_.delivered().consumer + 1 ||
       !state_.IsPending(sequence)) {
     return;
@@ -269,6 +326,7 @@ void ConsumerAcks::Reject(uint64_t sequence, uint64_t delivery, uint64_t deliver
     json.Member("stream_seq", sequence);
     json.Member("deliveries", deliveries);
   });
+  if (queue_ != nullptr && GiveUpIfExhausted(sequence)) return;
   text = base::Trim(text);
   std::optional<int64_t> delay_ns;
   if (text.starts_with('{')) {
@@ -303,7 +361,15 @@ bool ConsumerAcks::GiveUpIfExhausted(uint64_t sequence) {
   const uint64_t deliveries = state_.Redeliveries(sequence) + 1;
   if (config_.max_deliver <= 0 || deliveries < static_cast<uint64_t>(config_.max_deliver))
     return false;
-  state_.GiveUp(sequence);
+  if (queue_ == nullptr) {
+    state_.GiveUp(sequence);
+  } else if (queue_->OnExhausted(sequence)) {
+    state_.NotAgain(sequence);
+  } else {
+    if (full()) consumer_.WantDelivery();
+    queue_->OnEnded(sequence);
+    state_.GiveUp(sequence);
+  }
   checkpoint_.Change();
   consumer_.Tell("MAX_DELIVERIES", "max_deliver", [&](json::Writer& json) {
     json.Member("stream_seq", sequence);
@@ -348,10 +414,13 @@ void ConsumerAcks::ForgetRemoved() {
 }
 
 int64_t ConsumerAcks::AckWaitOf(uint64_t sequence) const {
+  return config_.backoff_ns.empty() ? config_.ack_wait_ns
+                                    : AckWaitAfter(state_.Redeliveries(sequence));
+}
+
+int64_t ConsumerAcks::AckWaitAfter(uint64_t redeliveries) const {
   if (config_.backoff_ns.empty()) return config_.ack_wait_ns;
-  const size_t step =
-      std::min<size_t>(state_.Redeliveries(sequence), config_.backoff_ns.size() - 1);
-  return config_.backoff_ns[step];
+  return config_.backoff_ns[std::min<size_t>(redeliveries, config_.backoff_ns.size() - 1)];
 }
 
 int64_t ConsumerAcks::LastDue() const {
@@ -396,6 +465,7 @@ void ConsumerAcks::ListDeadlines() {
 bool ConsumerAcks::IsCurrent(const Deadline& deadline) const {
   const auto found = state_.pending().find(deadline.second);
   return found != state_.pending().end() && !state_.IsAgain(deadline.second) &&
+         !IsDying(deadline.second) &&
          After(found->second.time_ns, AckWaitOf(deadline.second)) == deadline.first;
 }
 

@@ -19,12 +19,19 @@
 
 namespace martlet::jetstream {
 
+class QueueFeatures;
+
 /// The message that a consumer is about to deliver.
 struct NextDelivery {
   store::StoredMessage message;
   uint64_t deliveries = 1;  // with this one
   bool again = false;
+  // With order per key.
+  bool was_held = false;
+  KeyHash key = kNoKey;
 };
+
+enum class FoundDelivery : uint8_t { kMessage, kNothing, kBlocked, kUnreadable };
 
 /// Waits for the acknowledgements of delivered messages, and offers them again when they are late
 /// or rejected. AckState keeps the numbers; this class adds the policies, the timer and the
@@ -57,6 +64,9 @@ class ConsumerAcks {
   }
   /// How long a client has to acknowledge the message, in nanoseconds.
   int64_t AckWaitOf(uint64_t sequence) const;
+  int64_t AckWaitAfter(uint64_t redeliveries) const;
+  /// Whether the message is pending, and neither dying nor queued for another delivery.
+  bool IsWithWorker(uint64_t sequence) const;
 
   /// The time until which a client may be at work on a pending message; 0: none is pending.
   int64_t LastDue() const;
@@ -77,8 +87,22 @@ class ConsumerAcks {
   uint64_t FirstOpen() const;
   /// Whether it waits for a message that the filter does not match, as after a change of filters.
   bool HasStrays() const;
-  /// The waits for acknowledgements may have changed.
-  void OnUpdate() { ListDeadlines(); }
+  /// The waits for acknowledgements may have changed, or max_deliver.
+  void OnUpdate();
+
+  // For QueueFeatures.
+  /// It hears of each answer and each end of a message. Call it again after Start().
+  void SetQueue(QueueFeatures& queue, const KeyOrder* keys) {
+    queue_ = &queue;
+    state_.AllowAnyOrder(keys);
+  }
+  /// What it stores about the message has changed.
+  void OnQueueChanged(uint64_t sequence) {
+    state_.OnOtherChange(sequence);
+    checkpoint_.Change();
+  }
+  /// The message counts as acknowledged.
+  void OnCopyStored(uint64_t sequence);
 
   /// Reads the next message to redeliver, if there is one. Gives up those beyond max_deliver.
   bool FindAgain(NextDelivery& next);
@@ -115,6 +139,9 @@ class ConsumerAcks {
   void ListDeadlines();
   bool IsCurrent(const Deadline& deadline) const;
   void Reject(uint64_t sequence, uint64_t delivery, uint64_t deliveries, std::string_view text);
+  /// Returns false for a message that was not delivered yet.
+  bool Terminate(uint64_t sequence, uint64_t delivery, uint64_t deliveries, std::string_view text);
+  bool IsDying(uint64_t sequence) const;
   void TellTerminated(uint64_t sequence, uint64_t delivery, uint64_t deliveries,
                       std::string_view reason);
   /// Ends the wait for the message, and for those before it if the policy says so.
@@ -129,6 +156,7 @@ class ConsumerAcks {
   const ConsumerConfig& config_;
   const ConsumerCursor& cursor_;
   ConsumerCheckpoint& checkpoint_;
+  QueueFeatures* queue_ = nullptr;
   AckState state_;
   std::vector<Deadline> deadlines_;  // a heap, the earliest on top; also has outdated ones
   std::vector<uint64_t> purged_;

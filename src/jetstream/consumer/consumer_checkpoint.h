@@ -39,6 +39,15 @@ class ConsumerCheckpoint {
     needs_whole_ = true;
     Change(true);
   }
+  /// The delivery that follows, and the later ones of this turn, leave when the state is written.
+  /// Otherwise a crash could give a worker the predecessor of a message that another one has. A
+  /// replica commits all deliveries first anyway.
+  void SaveBeforeDeliveries() {
+    if (!file_ || context_.commits->has_log()) return;
+    Change(true);
+    context_.outbox.Collect();
+    context_.holds_deliveries = true;
+  }
   bool has_file() const { return file_.has_value(); }
   bool TakesChange(bool journaled) const { return file_ && file_->TakesChange(journaled); }
 

@@ -84,14 +84,15 @@ uint64_t ConsumerCursor::NextMatch() {
 // have their sequences, and are new to the consumer.
 void ConsumerCursor::Restore(const ConsumerRecord& record) {
   const store::LogState& log = log_.state();
-  next_ = std::min(record.next, std::max(log.last_sequence + 1, record.config.start_sequence));
+  next_ =
+      std::min(record.position(), std::max(log.last_sequence + 1, record.config.start_sequence));
   resume_ = std::min(record.resume, log.last_sequence + 1);
   selected_ = record.selected;
   Recount();
 }
 
 void ConsumerCursor::Record(ConsumerRecord& record) const {
-  record.next = next_;
+  record.set_position(next_);
   record.resume = resume_;
   record.selected = selected_;
 }

@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "jetstream/backup/consumer_entry.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/overview/rows.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -26,37 +29,7 @@ void WritePair(std::string_view name, const SequencePair& pair, int64_t active_n
 
 void Consumer::WriteBackup(json::Writer& json) {
   FollowPurges();
-  ConsumerConfig config = config_;
-  config.name = name_;
-  json.BeginObject();
-  json.Key("config");
-  WriteFields(config, json);
-  json.Key("state");
-  json.BeginObject();
-  WritePair("delivered", acks_.state().delivered(), 0, json);
-  WritePair("ack_floor", acks_.state().floor(), 0, json);
-  if (!acks_.state().pending().empty()) {
-    json.Key("pending");
-    json.BeginObject();
-    for (const auto& [sequence, pending] : acks_.state().pending()) {
-      json.Key(std::to_string(sequence));
-      json.BeginObject();
-      json.Member("Sequence", pending.delivery);
-      json.Member("Timestamp", pending.time_ns);
-      json.EndObject();
-    }
-    json.EndObject();
-  }
-  if (!acks_.state().redeliveries().empty()) {
-    json.Key("redelivered");
-    json.BeginObject();
-    for (const auto& [sequence, times] : acks_.state().redeliveries()) {
-      json.Member(std::to_string(sequence), times);
-    }
-    json.EndObject();
-  }
-  json.EndObject();
-  json.EndObject();
+  WriteConsumerEntry(Record(), json);
 }
 
 // It changes nothing, so that a scrape wakes no stream.
@@ -69,7 +42,7 @@ void Consumer::FillRow(ConsumerRow& row) const {
   row.delivered_stream = state.delivered().stream;
   row.floor_consumer = state.floor().consumer;
   row.floor_stream = state.floor().stream;
-  row.undelivered = cursor_.undelivered();
+  row.undelivered = undelivered();
   row.unacknowledged = state.pending().size();
   row.redelivered = config_.max_deliver == 1 ? 0 : state.redelivered();
   row.waiting = config_.is_push() ? 0 : pull_.waiting();
@@ -81,6 +54,7 @@ void Consumer::FillRow(ConsumerRow& row) const {
   row.is_push = config_.is_push();
   row.is_bound = config_.is_push() && push_.bound();
   row.is_paused = pause_until_ns_ > context_.now();
+  if (queue_ != nullptr) queue_->FillRow(row);
 }
 
 void Consumer::WriteInfo(json::Writer& json) {
@@ -92,6 +66,9 @@ void Consumer::WriteInfo(json::Writer& json) {
   }
   ConsumerConfig shown = config_;
   shown.metadata = ShownMetadata(std::move(shown.metadata));
+  shown.metadata.erase(kActiveKey);
+  if (std::string active = queue_ != nullptr ? queue_->Active() : ""; !active.empty())
+    shown.metadata[kActiveKey] = std::move(active);
   if (!shown.durable.empty()) shown.name = shown.durable;
   json.Member("stream_name", std::string_view(stream_.name()));
   json.Member("name", std::string_view(name_));
@@ -103,7 +80,7 @@ void Consumer::WriteInfo(json::Writer& json) {
   json.Member("num_ack_pending", acks_.state().pending().size());
   json.Member("num_redelivered", config_.max_deliver == 1 ? 0 : acks_.state().redelivered());
   json.Member("num_waiting", config_.is_push() ? 0 : pull_.waiting());
-  json.Member("num_pending", cursor_.undelivered());
+  json.Member("num_pending", undelivered());
   context_.engine.registry->WriteGroup(context_, json, name_, config_.replicas);
   json.OptionalMember("push_bound", config_.is_push() && push_.bound());
   if (paused()) {

@@ -7,6 +7,9 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/consumer/queue_admission.h"
+#include "jetstream/consumer/queue_settings.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/stream/stream.h"
 #include "store/checkpoint.h"
 #include "subject/subject.h"
@@ -18,6 +21,15 @@ constexpr std::string_view kConsumerDeleted = "409 Consumer Deleted";
 
 ApiError SecondUnfiltered() {
   return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
+}
+
+// `known` may be null.
+ApiError ReadFeatures(const Consumer* known, ConsumerConfig& config, QueueSettings& features) {
+  config.metadata.erase(kActiveKey);
+  std::string wrong = CheckOwnKeys(config.metadata, {kOrderByKey, kOrderWindowKey, kDeadLetterKey},
+                                   known != nullptr ? &known->config().metadata : nullptr);
+  if (wrong.empty()) wrong = ReadQueueSettings(config, features);
+  return wrong.empty() ? ApiError() : ApiError{10012, std::move(wrong)};
 }
 
 }  // namespace
@@ -170,25 +182,29 @@ ApiError ConsumerSet::Take(ConsumerConfig config, std::string_view action, bool 
                         : 0;
   StampMetadata(level, config.metadata);
   const std::string name = config.durable.empty() ? config.name : config.durable;
-  if (Consumer* const known = name.empty() ? nullptr : Find(name)) {
+  Consumer* const known = name.empty() ? nullptr : Find(name);
+  QueueSettings features;
+  if (ApiError error = ReadFeatures(known, config, features)) return error;
+  if (known != nullptr) {
     if (action == "create" && !(config == known->config())) {
       return {10148, "consumer already exists"};
     }
-    if (ApiError error = Update(*known, name, std::move(config))) return error;
+    if (ApiError error = Update(*known, name, std::move(config), features)) return error;
     taken = known;
     return {};
   }
   if (action == "update") return {10149, "consumer does not exist"};
-  return Create(name, std::move(config), taken);
+  return Create(name, std::move(config), features, taken);
 }
 
-ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config) {
+ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerConfig config,
+                             const QueueSettings& features) {
   if (config_.retention == Retention::kWorkQueue && !IsForFollower(config) &&
       !IsPartition(name, config)) {
     if (config.AllFilters().empty()) return SecondUnfiltered();
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
-  if (config == known.config()) return {};
+  if (config == known.config() && features == known.features()) return {};
   if (std::string wrong = CheckUpdate(known.config(), config); !wrong.empty()) {
     return {10012, std::move(wrong), 500};
   }
@@ -197,17 +213,26 @@ ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerC
                              Audience::kAnybody, {})) {
     return {10013, "consumer name already in use"};
   }
+  if (const std::string_view added = features.AddedTo(known.features()); !added.empty()) {
+    if (ApiError error = AdmitQueueFeature(context_.engine, added)) return error;
+  }
+  if (std::string wrong = known.SetFeatures(features); !wrong.empty())
+    return {10012, std::move(wrong)};
   known.Update(std::move(config));
   return {};
 }
 
-ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Consumer*& taken) {
+ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config,
+                             const QueueSettings& features, Consumer*& taken) {
   if (ApiError error = CheckNew(config)) return error;
   if (config.durable.size() > kNameBytesMax) {
     return {10102, "consumer name is too long, maximum allowed is 255"};
   }
   if (name.size() > kNameBytesMax) {
     return {10012, "error creating store for consumer", 500};
+  }
+  if (const std::string_view added = features.AddedTo({}); !added.empty()) {
+    if (ApiError error = AdmitQueueFeature(context_.engine, added)) return error;
   }
   const std::string own = name.empty() ? context_.NewId().substr(0, 8) : name;
   std::optional<store::Checkpoint> checkpoint;
@@ -217,6 +242,7 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config, Con
   stream_.jobs().FinishForConsumers();
   const store::ReadCheck reads(stream_.log());  // of the search for a start time
   taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
+  (void)taken->SetFeatures(features);  // only held or pending messages can prevent it
   if (!reads.failed() && SaveNew(*taken)) return {};
   ApiError error = {10012, "error creating store for consumer: " + context_.disk->error(), 500};
   (void)taken->checkpoint().RemoveFiles();

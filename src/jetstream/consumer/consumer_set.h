@@ -81,9 +81,11 @@ class ConsumerSet {
   std::string LoadFiles();
   void Erase(Consumer& consumer);
   Consumer& Add(std::unique_ptr<Consumer> consumer);
-  ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config);
+  ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config,
+                  const QueueSettings& features);
   /// It chooses a name if `name` is empty.
-  ApiError Create(const std::string& name, ConsumerConfig config, Consumer*& taken);
+  ApiError Create(const std::string& name, ConsumerConfig config, const QueueSettings& features,
+                  Consumer*& taken);
   bool SaveNew(Consumer& consumer);
   /// Null: the account has no such tier.
   const AccountLimits* LimitsFor(const ConsumerConfig& config) const;

@@ -29,6 +29,25 @@ ConsumerState::ConsumerState(ConsumerRecord record) : head_(std::move(record)) {
   AddRows(std::exchange(head_.pending, {}), pending_);
   AddRows(std::exchange(head_.redelivered, {}), redelivered_);
   ApplyPulls(std::exchange(head_.pulls, {}));
+  head_.next = head_.position();
+  if (const auto queue = std::exchange(head_.queue, std::nullopt)) ApplyQueue({}, *queue);
+}
+
+// A message keeps its key until it ends, so the keys of a change are either known or new.
+void ConsumerState::ApplyQueue(const std::vector<uint64_t>& messages, const QueueRecord& record) {
+  if (queue_ == nullptr) queue_ = std::make_unique<Queue>();
+  std::vector<uint64_t> with_keys;
+  ReadKeyList(record.keys, [&](uint64_t sequence, KeyHash key) {
+    if (!messages.empty()) with_keys.push_back(sequence);
+    queue_->keys.Append(sequence, key);
+  });
+  for (const uint64_t sequence : messages) {
+    if (!std::ranges::binary_search(with_keys, sequence)) queue_->keys.Erase(sequence);
+    queue_->leases.erase(sequence);
+    queue_->dying.erase(sequence);
+  }
+  AddRows(record.leases, queue_->leases);
+  for (const DyingRecord& dying : record.dying) queue_->dying[dying.sequence] = dying.reason;
 }
 
 // The head keeps the last ended request of each inbox, for InheritedInboxes.
@@ -61,6 +80,7 @@ void ConsumerState::Apply(const ConsumerChange& change, int64_t now_ns) {
   AddRows(change.pending, pending_);
   AddRows(change.redelivered, redelivered_);
   ApplyPulls(change.pulls);
+  if (change.queue) ApplyQueue(change.messages, *change.queue);
 }
 
 void ConsumerState::Replace(ConsumerRecord record, int64_t now_ns) {
@@ -77,6 +97,12 @@ ConsumerRecord ConsumerState::Record() const {
   ListRows(redelivered_, record.redelivered);
   for (const auto& [id, pull] : waiting_) record.pulls.push_back(pull);
   std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
+  if (queue_ == nullptr) return record;
+  QueueRecord& queue = record.queue.emplace();
+  queue_->keys.ForEach(KeyListWriter(queue.keys));
+  ListRows(queue_->leases, queue.leases);
+  for (const auto& [sequence, reason] : queue_->dying) queue.dying.push_back({sequence, reason});
+  record.set_position(head_.next);
   return record;
 }
 

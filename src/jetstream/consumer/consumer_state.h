@@ -4,10 +4,13 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <string>
 #include <vector>
 
 #include <absl/container/btree_map.h>
 
+#include "jetstream/consumer/key_table.h"
 #include "jetstream/stream/records.h"
 
 namespace martlet::jetstream {
@@ -25,12 +28,20 @@ class ConsumerState {
   bool is_push() const { return head_.config.is_push(); }
 
  private:
+  struct Queue {
+    KeyTable keys;
+    absl::btree_map<uint64_t, std::array<int64_t, 3>> leases;
+    absl::btree_map<uint64_t, std::string> dying;  // their reasons
+  };
+
+  void ApplyQueue(const std::vector<uint64_t>& messages, const QueueRecord& record);
   void ApplyPulls(const std::vector<PullRequest>& pulls);
 
-  ConsumerRecord head_;  // without the next three; rows begin with their keys
+  ConsumerRecord head_;  // without the members below; rows begin with their keys
   std::map<uint64_t, PullRequest> waiting_;
   absl::btree_map<uint64_t, std::array<int64_t, 3>> pending_;
   absl::btree_map<uint64_t, std::array<uint64_t, 2>> redelivered_;
+  std::unique_ptr<Queue> queue_;
 };
 
 }  // namespace martlet::jetstream

@@ -91,7 +91,7 @@ void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
   consumer_.Touch();
   if (requests_.full()) CheckRequests(false);
   if (request.no_wait) {
-    const uint64_t there = cursor_.undelivered() + acks_.again();
+    const uint64_t there = cursor_.undelivered() + acks_.again() + acks_.ready();
     if (there == 0 && request.expires_ns == 0)
       return consumer_.SendStatus(reply, "404 No Messages");
     if (there > 0) {
@@ -153,7 +153,7 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
       continue;
     }
     const bool has_minimum = request.min_pending > 0 || request.min_ack_pending > 0;
-    const auto undelivered = static_cast<int64_t>(cursor_.undelivered());
+    const auto undelivered = static_cast<int64_t>(cursor_.undelivered() + acks_.held());
     const auto pending = static_cast<int64_t>(acks_.pending().size());
     if (config_.priority_policy == PriorityPolicy::kOverflow && has_minimum &&
         !(request.min_pending > 0 && request.min_pending <= undelivered) &&

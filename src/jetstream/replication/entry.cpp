@@ -22,6 +22,9 @@ enum class Tag : uint8_t {
   kConsumerChange = 9,
   kConsumerDeletion = 10,
   kTotals = 11,
+  // As 8 and 9, with a QueueRecord. 0.1.0 would skip that, and deliver out of order as a leader.
+  kQueueConsumer = 12,
+  kQueueChange = 13,
 };
 
 struct OperationWriter {
@@ -89,11 +92,12 @@ void EntryWriter::AddConfig(uint64_t version, const StreamConfig& config) {
 }
 
 void EntryWriter::AddConsumer(const ConsumerRecord& consumer) {
-  WireWriter(bytes_).WriteAll(Tag::kConsumer, consumer);
+  WireWriter(bytes_).WriteAll(consumer.queue ? Tag::kQueueConsumer : Tag::kConsumer, consumer);
 }
 
 void EntryWriter::AddChange(std::string_view consumer, const ConsumerChange& change) {
-  WireWriter(bytes_).WriteAll(Tag::kConsumerChange, consumer, change);
+  WireWriter(bytes_).WriteAll(change.queue ? Tag::kQueueChange : Tag::kConsumerChange, consumer,
+                              change);
 }
 
 void EntryWriter::AddDeletion(std::string_view consumer) {
@@ -115,11 +119,11 @@ bool EntryReader::Read(std::string_view entry) {
       StreamConfig config;
       if (!wire.ReadAll(version, config)) return false;
       OnConfig(version, std::move(config));
-    } else if (tag == Tag::kConsumer) {
+    } else if (tag == Tag::kConsumer || tag == Tag::kQueueConsumer) {
       ConsumerRecord consumer;
       if (!wire.ReadAll(consumer)) return false;
       OnConsumer(std::move(consumer));
-    } else if (tag == Tag::kConsumerChange) {
+    } else if (tag == Tag::kConsumerChange || tag == Tag::kQueueChange) {
       ConsumerChange change;
       if (!wire.ReadAll(name, change)) return false;
       OnChange(name, change);

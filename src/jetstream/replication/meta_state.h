@@ -47,8 +47,9 @@ struct ServerRecord {
   std::vector<std::string> tags;
   int64_t max_memory_bytes = 0;
   int64_t max_store_bytes = 0;
-  bool evacuates = false;  // it is removed when it has no replica any more
-  int64_t removed_ns = 0;  // the record stays for a while, to keep the server out
+  bool evacuates = false;   // it is removed when it has no replica any more
+  int64_t removed_ns = 0;   // the record stays for a while, to keep the server out
+  bool has_queues = false;  // order per key and dead letters; 0.1.0 lacks them
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -63,6 +64,7 @@ struct ServerRecord {
     field("max_store", self.max_store_bytes);
     field("evacuates", self.evacuates);
     field("removed", self.removed_ns);
+    field("has_queues", self.has_queues);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };

@@ -46,6 +46,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
   consumers_.clear();
   changed_consumers_.reset();
   for (ConsumerRecord& consumer : std::exchange(head_.consumers, {})) {
+    has_queues_ |= consumer.queue.has_value();
     std::string name = consumer.name;
     consumers_.insert_or_assign(std::move(name), ConsumerState(std::move(consumer)));
   }
@@ -119,10 +120,12 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
   if (payload) log_->OfferFile(first_sequence_, std::move(payload->path), payload->tag);
   positions_.OnCommitted();
   if (entry->index == uncommitted_until_) uncommitted_until_ = 0;
-  if (files_ == nullptr) return is_valid;
-  unwritten_bytes_ += CountedBytes(entry->data.size());
-  unsaved_bytes_ += CountedBytes(entry->data.size());
-  unwritten_.push_back(std::move(entry));
+  if (files_ != nullptr) {
+    unwritten_bytes_ += CountedBytes(entry->data.size());
+    unsaved_bytes_ += CountedBytes(entry->data.size());
+    unwritten_.push_back(std::move(entry));
+  }
+  (void)RaiseFormat();  // Save() depends on it; this is to refuse a downgrade before that
   return is_valid;
 }
 
@@ -159,6 +162,7 @@ void ReplicaStore::OnConfig(uint64_t version, StreamConfig&& config) {
 
 void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
   if (part_ == Part::kLog) return;
+  has_queues_ |= consumer.queue.has_value();
   if (const auto found = consumers_.find(consumer.name); found != consumers_.end())
     return found->second.Replace(std::move(consumer), context_.now());
   std::string name = consumer.name;
@@ -240,7 +244,7 @@ bool ReplicaStore::Write() { return has_uncommitted() ? CommitSavepoint() : Comm
 
 bool ReplicaStore::Save(bool twice) {
   if (files_ == nullptr) return true;
-  if (!CommitLog(true)) return false;
+  if (!RaiseFormat() || !CommitLog(true)) return false;
   const StreamRecord record = Record();
   if (!(twice ? files_->Save(record) : files_->SaveOnce(record))) return false;
   unsaved_bytes_ = 0;

@@ -147,6 +147,7 @@ class ReplicaStore final : private EntryReader {
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.
   size_t WriteBytes() const;
+  bool RaiseFormat() { return !has_queues_ || context_.engine.RaiseQueueFormat(); }
   bool CommitLog(bool sync);
   bool CommitSavepoint();
 
@@ -164,6 +165,7 @@ class ReplicaStore final : private EntryReader {
   std::optional<StreamCache::Entry> cached_;
   bool is_loaded_ = true;
   bool has_erased_ = false;
+  bool has_queues_ = false;      // a consumer has had a QueueRecord
   Part part_ = Part::kAll;       // of the entry that is being read
   uint64_t first_sequence_ = 0;  // of its messages
   std::optional<Slice> slice_;

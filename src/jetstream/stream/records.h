@@ -4,6 +4,7 @@
 // the end of Fields().
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,6 +20,35 @@
 
 namespace martlet::jetstream {
 
+struct DyingRecord {
+  using IsObject = void;
+  uint64_t sequence = 0;
+  std::string reason;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("sequence", self.sequence);
+    field("reason", self.reason);
+  }
+};
+
+/// What order per key and dead letters add to a consumer. It needs store format 7.
+struct QueueRecord {
+  using IsObject = void;
+  uint64_t next = 0;            // see ConsumerRecord::position(); not in a change
+  std::vector<uint64_t> keys;   // see KeyListWriter; a message is held unless pending or leased
+  std::vector<int64_t> leases;  // for each: its sequence, its deliveries, and the time of the end
+  std::vector<DyingRecord> dying;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field.Optional("next", self.next);
+    field("keys", self.keys);
+    field("leases", self.leases);
+    field("dying", self.dying);
+  }
+};
+
 /// A consumer with its position.
 struct ConsumerRecord {
   using IsObject = void;
@@ -33,9 +63,19 @@ struct ConsumerRecord {
   std::vector<int64_t> pending;       // for each: its sequence, that of the delivery, and the time
   std::vector<uint64_t> redelivered;  // for each: its sequence, and how often
   std::vector<PullRequest> pulls = {};  // of a replica: waiting ones, and the last that have ended
+  std::optional<QueueRecord> queue = {};  // without it, no `martlet.` key is in force
   // As a replica has seen them, for its next leader. They are not stored.
   int64_t delivered_at_ns = 0;
   int64_t acked_at_ns = 0;
+
+  /// Where the cursor is. `next` stays in front of all held messages, so that a release which does
+  /// not know of them repeats messages instead of losing them.
+  uint64_t position() const { return queue ? queue->next : next; }
+  /// After `queue` has its keys.
+  void set_position(uint64_t sequence) {
+    if (queue) queue->next = sequence;
+    next = queue && !queue->keys.empty() ? std::min(sequence, queue->keys.front()) : sequence;
+  }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -50,6 +90,7 @@ struct ConsumerRecord {
     field("pending", self.pending);
     field("redelivered", self.redelivered);
     field.Optional("pulls", self.pulls);
+    field.Optional("queue", self.queue);
   }
 };
 
@@ -63,7 +104,8 @@ struct ConsumerChange {
   std::vector<uint64_t> messages;  // of these, only what the next two members say holds now
   std::vector<int64_t> pending;
   std::vector<uint64_t> redelivered;
-  std::vector<PullRequest> pulls = {};  // those that have changed
+  std::vector<PullRequest> pulls = {};    // those that have changed
+  std::optional<QueueRecord> queue = {};  // of `messages` too
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -74,6 +116,7 @@ struct ConsumerChange {
     field("pending", self.pending);
     field("redelivered", self.redelivered);
     field.Optional("pulls", self.pulls);
+    field.Optional("queue", self.queue);
   }
 };
 

@@ -1,0 +1,16 @@
+// The object that a backup has for a consumer. Pure.
+#pragma once
+
+#include "jetstream/stream/records.h"
+#include "json/writer.h"
+
+namespace martlet::jetstream {
+
+/// Beside `config` and `state`: the whole record of a consumer with a QueueRecord.
+inline constexpr const char* kOwnRecordMember = "martlet";
+
+/// A server that ignores kOwnRecordMember finds the held messages pending and overdue, so it
+/// delivers them, although in any order.
+void WriteConsumerEntry(const ConsumerRecord& record, json::Writer& json);
+
+}  // namespace martlet::jetstream

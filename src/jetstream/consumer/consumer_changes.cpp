@@ -1,0 +1,191 @@
+// The requests that change a consumer: update, pause and reset.
+#include <string>
+#include <utility>
+
+#include "base/go_text.h"
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/consumer/queue_features.h"
+#include "jetstream/fields.h"
+#include "jetstream/headers.h"
+#include "jetstream/rfc3339.h"
+#include "jetstream/sources/origin_messages.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+struct ResetBody {
+  using IsObject = void;
+  uint64_t sequence = 0;
+  bool any_policy = false;  // ours, not the reference's
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("seq", self.sequence);
+    field("any_policy", self.any_policy);
+  }
+};
+
+}  // namespace
+
+QueueSettings Consumer::features() const {
+  return queue_ == nullptr ? QueueSettings() : queue_->settings();
+}
+
+std::string Consumer::SetFeatures(const QueueSettings& settings) {
+  if (settings == features()) return {};
+  FollowPurges();
+  const bool is_first = queue_ == nullptr;
+  if (is_first)
+    queue_ = std::make_unique<QueueFeatures>(shared_, cursor_, acks_, checkpoint_, created_ns_);
+  std::string wrong = queue_->Configure(settings);
+  if (wrong.empty()) {
+    checkpoint_.ChangeAll();
+  } else if (is_first) {
+    queue_.reset();
+  }
+  return wrong;
+}
+
+// A release without the features, or nats-server, has stored their keys without any effect.
+void Consumer::RestoreFeatures(const ConsumerRecord& record) {
+  if (record.queue) {
+    QueueSettings settings;
+    if (!ReadQueueSettings(config_, settings).empty()) settings = {};
+    queue_ = std::make_unique<QueueFeatures>(shared_, cursor_, acks_, checkpoint_, created_ns_);
+    return queue_->Restore(settings, *record.queue);
+  }
+  for (const char* const key : {kOrderByKey, kDeadLetterKey}) {
+    if (!config_.metadata.contains(key)) continue;
+    context_.host.Report(base::LogLevel::kWarning,
+                         "JetStream consumer '" + stream_.Label() + " > " + name_ + "' has " + key +
+                             " from a server that lacks it; it takes effect with the next update");
+  }
+}
+
+void Consumer::Update(ConsumerConfig config) {
+  const bool new_filters = config.AllFilters() != config_.AllFilters();
+  const bool new_subject = config.deliver_subject != config_.deliver_subject;
+  const bool new_rate = config.rate_limit_bps != config_.rate_limit_bps;
+  // A new threshold counts from now; else the update itself could delete the consumer.
+  if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
+  config.pause_until = config_.pause_until;
+  if (new_filters) stream_.jobs().FinishForConsumers();
+  FollowPurges();
+  UnlistPush();
+  config_ = std::move(config);
+  ListPush();
+  checkpoint_.ChangeAll();
+  acks_.OnUpdate();
+  if (paused()) TellPause();
+  SetIdleLimit();
+  if (new_rate) SetRate();
+  pull_.OnUpdate();
+  if (new_filters) {
+    store::SubjectFilter before = filter();
+    cursor_.SetFilter(config_);
+    if (queue_ != nullptr && queue_->order() != nullptr) queue_->order()->OnNewFilter();
+    stream_.consumers().OnNewFilter(*this);
+    stream_.OnInterestLost(std::move(before), FirstNeeded());
+  }
+  if (new_subject) {
+    acks_.RedeliverAll();
+    push_.Unbind();
+    shared_.Touch();
+  }
+  CheckInterest();
+  ArmIdleTimer();
+  if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + 100 * kMillisecondNs);
+  WantDelivery();
+}
+
+void Consumer::Pause(const std::string& until) {
+  const int64_t before = pause_until_ns_;
+  pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
+  config_.pause_until = paused() ? until : "";
+  checkpoint_.ChangeAll();
+  if (pause_until_ns_ == before) return;
+  paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
+  TellPause();
+  WantDelivery();
+}
+
+void Consumer::OnPauseTimer() {
+  if (paused()) return context_.ArmAt(pause_timer_, pause_until_ns_);
+  TellPause();
+  WantDelivery();
+}
+
+void Consumer::TellPause() {
+  shared_.Tell("PAUSE", "consumer_pause", [&](json::Writer& json) {
+    json.Member("paused", paused());
+    json.Member("pause_until",
+                std::string_view(pause_until_ns_ == 0 ? "0001-01-01T00:00:00Z"
+                                                      : base::GoTime(pause_until_ns_)));
+  });
+}
+
+std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool any_policy) {
+  const auto refused = [](const char* why) {
+    return ApiError{10204, std::string("invalid reset: ") + why};
+  };
+  FollowPurges();
+  const DeliverPolicy policy = any_policy ? DeliverPolicy::kAll : config_.deliver_policy;
+  if (sequence == 0) {
+    sequence = acks_.state().floor().stream + 1;
+  } else if (policy == DeliverPolicy::kByStartSequence) {
+    if (sequence < config_.start_sequence) return refused("below start seq");
+  } else if (policy == DeliverPolicy::kByStartTime) {
+    const int64_t start = ParseTime(config_.start_time).value_or(0);
+    if (sequence < stream_.log().FromTime(start)) return refused("below start time");
+  } else if (policy != DeliverPolicy::kAll) {
+    return refused("not allowed");
+  }
+  stream_.jobs().FinishForConsumers();
+  checkpoint_.ChangeAll();
+  next = sequence;
+  const uint64_t first_needed = FirstNeeded();
+  cursor_.Reset(sequence, policy == DeliverPolicy::kLastPerSubject);
+  // Nobody answers for the old window.
+  if (config_.may_feed_stream()) push_.Start(context_.now());
+  acks_.Start(sequence - 1);
+  if (queue_ != nullptr) queue_->OnReset(sequence);
+  stream_.OnInterestLost(filter(), first_needed);
+  WantDelivery();
+  return std::nullopt;
+}
+
+void Consumer::OnReset(const Incoming& message) {
+  if (message.reply.empty()) return;
+  std::string body;
+  json::Writer json(body);
+  json.BeginObject();
+  json.Member("type", "io.nats.jetstream.api.v1.consumer_reset_response");
+  std::optional<ApiError> error;
+  ResetBody request;
+  uint64_t next = 0;
+  if (!HasApiLevel(message.headers)) {
+    error = ApiError{10185, "JetStream minimum api level required", 412};
+  } else if (std::string wrong =
+                 message.body.empty() ? "" : ReadFields(message.body, {.strict = false}, request);
+             !wrong.empty()) {
+    error = InvalidJson(wrong);
+  } else {
+    error = Reset(request.sequence, next, request.any_policy);
+  }
+  if (error) {
+    WriteError(*error, json);
+  } else {
+    WriteInfo(json);
+  }
+  json.Member("reset_seq", next);
+  json.EndObject();
+  std::string headers;
+  // A source that does not know its origin yet sends the header without a value.
+  if (!error && message.headers.find(kIdentityHeader) != std::string_view::npos) {
+    AddHeader(headers, kIdentityHeader, StreamIdentity(stream_.created_ns()));
+  }
+  context_.Send(stream_.account_id(), message.reply, headers, body);
+}
+
+}  // namespace martlet::jetstream

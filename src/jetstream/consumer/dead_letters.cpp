@@ -1,0 +1,189 @@
+#include "jetstream/consumer/dead_letters.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "jetstream/account.h"
+#include "jetstream/consumer/consumer_acks.h"
+#include "jetstream/consumer/dead_letter_copy.h"
+#include "jetstream/overview/rows.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+namespace {
+
+// 1 s after the first failure, doubling up to 30 s.
+int64_t RetryPause(uint32_t failures) {
+  constexpr uint32_t kDoublingsMax = 5;
+  return std::min(kSecondNs << std::min(failures - 1, kDoublingsMax), 30 * kSecondNs);
+}
+
+}  // namespace
+
+DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, int64_t consumer_created_ns)
+    : consumer_(consumer),
+      context_(consumer.context()),
+      acks_(acks),
+      consumer_created_ns_(consumer_created_ns),
+      inbox_("$JSC.R." + context_.NewId() + "."),
+      inlet_(context_.engine, consumer.stream().account_id(), inbox_ + "*",
+             {.handler = Handler::Bind<&DeadLetters::OnAnswer>(this),
+              .context = &context_,
+              .is_client = true}) {}
+
+void DeadLetters::Add(uint64_t sequence, std::string reason) {
+  if (!dying_.try_emplace(sequence, Dying{std::move(reason)}).second) return;
+  waiting_.emplace(0, sequence);
+  Arm();
+}
+
+void DeadLetters::Forget(uint64_t sequence) {
+  const auto found = dying_.find(sequence);
+  if (found == dying_.end()) return;
+  Unschedule(sequence, found->second);
+  if (found->second.failures > 0 && --failing_ == 0) {
+    error_.clear();
+    failing_since_ns_ = 0;
+  }
+  dying_.erase(found);
+  Arm();
+}
+
+void DeadLetters::Drop(uint64_t sequence) {
+  constexpr uint64_t kLogEveryMs = 5000;
+  if (!IsDying(sequence)) return;
+  Forget(sequence);
+  ++dropped_;
+  consumer_.stream().account().catalog().Add(&Totals::dropped_dead_letters, 1);
+  // A limit can remove them one by one for hours.
+  if (!log_timer_.armed()) context_.timers.Arm(log_timer_, dropped_ == 1 ? 1 : kLogEveryMs);
+}
+
+void DeadLetters::Clear(uint64_t dropped_below) {
+  while (!dying_.empty()) {
+    const uint64_t sequence = dying_.begin()->first;
+    sequence < dropped_below ? Drop(sequence) : Forget(sequence);
+  }
+  LogDropped();
+}
+
+void DeadLetters::Record(QueueRecord& record, const std::vector<uint64_t>* only) const {
+  if (only == nullptr) {
+    for (const auto& [sequence, dying] : dying_) record.dying.push_back({sequence, dying.reason});
+    return;
+  }
+  for (const uint64_t sequence : *only) {
+    if (const auto found = dying_.find(sequence); found != dying_.end())
+      record.dying.push_back({sequence, found->second.reason});
+  }
+}
+
+void DeadLetters::FillRow(DeadLetterRow& row) const {
+  row.dying = dying_.size();
+  row.stored = stored_;
+  row.dropped = dropped_;
+  row.error = error_;
+  row.failing_since_ns = failing_since_ns_;
+}
+
+void DeadLetters::Unschedule(uint64_t sequence, Dying& dying) {
+  (dying.sent_bytes > 0 ? in_flight_ : waiting_).erase({dying.due_ns, sequence});
+  in_flight_bytes_ -= std::exchange(dying.sent_bytes, 0);
+}
+
+void DeadLetters::Send(uint64_t sequence) {
+  constexpr int64_t kTimeoutMinNs = 2 * kSecondNs;
+  Stream& stream = consumer_.stream();
+  store::StoredMessage message;
+  if (!stream.Read(sequence, message)) {
+    // A damaged one has been removed, and so dropped.
+    if (IsDying(sequence)) Fail(sequence, "the message cannot be read");
+    return;
+  }
+  Dying& dying = dying_.at(sequence);
+  const Death death = {stream.name(), consumer_.name(), consumer_created_ns_,
+                       acks_.state().Redeliveries(sequence) + 1, dying.reason};
+  const std::string subject = DeadLetterSubject(death, message.subject);
+  context_.steps += StepsFor(message.body.size());
+  if (!context_.host.IsWanted(stream.account_id(), subject, Audience::kAnybodyOrStream, {}))
+    return Fail(sequence, "no stream listens on its subject, or that stream has no leader");
+  const std::string headers = DeadLetterHeaders(death, message);
+  Unschedule(sequence, dying);
+  dying.sent_bytes = headers.size() + message.body.size();
+  dying.due_ns = context_.now() + std::max(RetryPause(dying.failures + 1), kTimeoutMinNs);
+  in_flight_.emplace(dying.due_ns, sequence);
+  in_flight_bytes_ += dying.sent_bytes;
+  context_.outbox.Send({.account = stream.account_id(),
+                        .subject = subject,
+                        .reply = inbox_ + std::to_string(sequence),
+                        .headers = headers,
+                        .body = message.body,
+                        .purpose = Purpose::kRepublish});
+}
+
+void DeadLetters::Fail(uint64_t sequence, std::string_view why, bool has_waited) {
+  constexpr int64_t kLogEveryNs = 60 * kSecondNs;
+  const int64_t now = context_.now();
+  Dying& dying = dying_.at(sequence);
+  Unschedule(sequence, dying);
+  if (dying.failures++ == 0 && failing_++ == 0) failing_since_ns_ = now;
+  dying.due_ns = has_waited ? now : now + RetryPause(dying.failures);
+  waiting_.emplace(dying.due_ns, sequence);
+  error_ = why;
+  if (error_logged_ns_ && now - *error_logged_ns_ < kLogEveryNs) return;
+  error_logged_ns_ = now;
+  Log(base::LogLevel::kWarning, "cannot store the dead letter of message " +
+                                    std::to_string(sequence) + ", and will try again: " + error_);
+}
+
+void DeadLetters::OnAnswer(const Incoming& message) {
+  const std::string_view token = message.subject.substr(message.subject.rfind('.') + 1);
+  uint64_t sequence = 0;
+  std::from_chars(token.data(), token.data() + token.size(), sequence);
+  const auto found = dying_.find(sequence);
+  if (found == dying_.end()) return;
+  const std::optional<std::string> error = ReadPublishAnswer(message.body);
+  if (!error) return;
+  if (!error->empty()) {
+    if (found->second.sent_bytes > 0) Fail(sequence, *error);
+    return Arm();
+  }
+  Forget(sequence);
+  ++stored_;
+  consumer_.stream().account().catalog().Add(&Totals::dead_letters, 1);
+  acks_.OnCopyStored(sequence);
+}
+
+void DeadLetters::Arm() {
+  int64_t due = in_flight_.empty() ? kNever : in_flight_.begin()->first;
+  if (!waiting_.empty() && has_room()) due = std::min(due, waiting_.begin()->first);
+  due == kNever ? timer_.Disarm() : context_.ArmAt(timer_, due);
+}
+
+void DeadLetters::OnTimer() {
+  const int64_t now = context_.now();
+  const auto has_due = [&](const Schedule& list) {
+    return !list.empty() && list.begin()->first <= now;
+  };
+  while (has_due(in_flight_)) Fail(in_flight_.begin()->second, "no stream has answered", true);
+  for (const Slice slice(context_); has_due(waiting_) && has_room() && slice.has_room();) {
+    ++context_.steps;
+    Send(waiting_.begin()->second);
+  }
+  Arm();
+}
+
+void DeadLetters::LogDropped() {
+  log_timer_.Disarm();
+  const uint64_t count = dropped_ - std::exchange(logged_dropped_, dropped_);
+  if (count == 0) return;
+  Log(base::LogLevel::kWarning,
+      "has dropped dying messages before their dead letters were stored: " + std::to_string(count));
+}
+
+void DeadLetters::Log(base::LogLevel level, const std::string& what) const {
+  context_.host.Report(level, "JetStream consumer '" + consumer_.stream().Label() + " > " +
+                                  consumer_.name() + "' " + what);
+}
+
+}  // namespace martlet::jetstream

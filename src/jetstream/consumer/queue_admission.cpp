@@ -1,0 +1,16 @@
+#include "jetstream/consumer/queue_admission.h"
+
+#include <string>
+
+namespace martlet::jetstream {
+
+ApiError AdmitQueueFeature(EngineContext& engine, std::string_view key) {
+  if (const std::string names = engine.registry->ServersWithoutQueues(engine); !names.empty()) {
+    return {10012,
+            std::string(key) + " needs Martlet 0.2.0 or later on all servers; upgrade " + names};
+  }
+  if (engine.RaiseQueueFormat()) return {};
+  return {10012, "error creating store for consumer: " + engine.disk->error(), 500};
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,129 @@
+#include "jetstream/consumer/queue_features.h"
+
+#include <utility>
+
+#include "jetstream/consumer/dead_letter_copy.h"
+#include "jetstream/overview/rows.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+std::string QueueFeatures::Active() const {
+  std::string names = order_ ? "order_by" : "";
+  if (settings_.has_dead_letters() || (letters_ && !letters_->empty()))
+    names += names.empty() ? "dead_letter" : ",dead_letter";
+  return names;
+}
+
+std::string QueueFeatures::Configure(const QueueSettings& settings) {
+  if (settings.order != settings_.order) {
+    if (const size_t held = order_ ? order_->keys().held() : 0; held > 0) {
+      return std::string(kOrderByKey) + " can not be " + (settings.order ? "changed" : "removed") +
+             " while messages are held (" + std::to_string(held) +
+             "); an update replaces all metadata, so repeat the keys that are to stay";
+    }
+    std::unique_ptr<OrderedDelivery> order = settings.order ? MakeOrder(*settings.order) : nullptr;
+    if (order && !order->AdoptPending())
+      return std::string(kOrderByKey) + " can not be set: a pending message cannot be read";
+    SetOrder(std::move(order));
+  } else if (!order_) {
+    SetOrder(nullptr);
+  }
+  settings_ = settings;
+  if (settings_.has_dead_letters()) letters();
+  return {};
+}
+
+void QueueFeatures::Restore(const QueueSettings& settings, const QueueRecord& record) {
+  constexpr size_t kReasonBytesMax = 512;
+  settings_ = settings;
+  std::unique_ptr<OrderedDelivery> order = settings.order ? MakeOrder(*settings.order) : nullptr;
+  if (order) order->Restore(record);
+  SetOrder(std::move(order));
+  if (settings_.has_dead_letters()) letters();
+  for (const DyingRecord& dying : record.dying) {
+    if (acks_.state().IsPending(dying.sequence))
+      letters().Add(dying.sequence, Excerpt(dying.reason, kReasonBytesMax));
+  }
+}
+
+QueueRecord QueueFeatures::Record(const std::vector<uint64_t>* only) const {
+  QueueRecord record;
+  if (order_) order_->Record(record, only);
+  if (letters_) letters_->Record(record, only);
+  return record;
+}
+
+void QueueFeatures::FillRow(ConsumerRow& row) const {
+  const auto value_of = [&](const char* key) {
+    const auto found = consumer_.config().metadata.find(key);
+    constexpr size_t kBytesMax = 300;
+    return found == consumer_.config().metadata.end() ? "" : Excerpt(found->second, kBytesMax);
+  };
+  if (order_) {
+    row.order = {.by = value_of(kOrderByKey), .window = settings_.window};
+    order_->FillRow(*row.order);
+  }
+  if (letters_ && (settings_.has_dead_letters() || !letters_->empty())) {
+    row.dead_letters = {.on = value_of(kDeadLetterKey)};
+    letters_->FillRow(*row.dead_letters);
+  }
+}
+
+bool QueueFeatures::OnExhausted(uint64_t sequence) {
+  return settings_.copies_exhausted && Bury(sequence, std::string(kExhaustedReason));
+}
+
+bool QueueFeatures::OnTerminated(uint64_t sequence, std::string_view text) {
+  return settings_.copies_terminated && Bury(sequence, TerminatedReason(text));
+}
+
+bool QueueFeatures::Bury(uint64_t sequence, std::string reason) {
+  const store::Subject* const subject = consumer_.stream().log().SubjectOf(sequence);
+  if (subject == nullptr || subject->text().starts_with(kDeadLetterPrefix)) return false;
+  letters().Add(sequence, std::move(reason));
+  acks_.OnQueueChanged(sequence);
+  // Its copy waits for this commit, so that a crash cannot bring the message back to a worker.
+  checkpoint_.Change(true);
+  return true;
+}
+
+void QueueFeatures::OnEnded(uint64_t sequence) {
+  if (letters_) letters_->Forget(sequence);
+  if (order_) order_->OnEnded(sequence);
+}
+
+void QueueFeatures::OnRemoved(uint64_t sequence) {
+  if (letters_) letters_->Drop(sequence);
+  if (order_) order_->OnEnded(sequence);
+}
+
+void QueueFeatures::OnEmptied() {
+  if (letters_) letters_->Clear(UINT64_MAX);
+  if (order_) order_->OnEmptied();
+}
+
+void QueueFeatures::OnReset(uint64_t sequence) {
+  if (letters_) letters_->Clear(sequence);
+  SetOrder(settings_.order ? MakeOrder(*settings_.order) : nullptr);
+}
+
+void QueueFeatures::OnDeleted() {
+  if (letters_) letters_->Clear(UINT64_MAX);
+}
+
+std::unique_ptr<OrderedDelivery> QueueFeatures::MakeOrder(const KeyRule& rule) {
+  return std::make_unique<OrderedDelivery>(consumer_, cursor_, acks_, checkpoint_, rule);
+}
+
+void QueueFeatures::SetOrder(std::unique_ptr<OrderedDelivery> order) {
+  order_ = std::move(order);
+  acks_.SetQueue(*this, order_ ? &order_->keys() : nullptr);
+}
+
+DeadLetters& QueueFeatures::letters() {
+  if (!letters_) letters_ = std::make_unique<DeadLetters>(consumer_, acks_, consumer_created_ns_);
+  return *letters_;
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,24 @@
+// The keys in the metadata of streams and consumers that begin with `martlet.`. Pure.
+#pragma once
+
+#include <initializer_list>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace martlet::jetstream {
+
+using Metadata = std::map<std::string, std::string>;
+
+/// Lists the features that are in force. It is only shown, and ignored in a request.
+inline constexpr const char* kActiveKey = "martlet.active";
+
+/// Names the first key of ours that would have no effect, or returns an empty text. Those that
+/// `stored` has pass, because earlier releases have accepted any; it may be null.
+std::string CheckOwnKeys(const Metadata& metadata, std::initializer_list<std::string_view> known,
+                         const Metadata* stored);
+
+std::string BadMetadataValue(std::string_view key, std::string_view value,
+                             std::string_view expected);
+
+}  // namespace martlet::jetstream
