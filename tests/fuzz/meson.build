@@ -54,6 +54,7 @@ fuzz_targets = [
   ['websocket_answer', transport_dep],
   ['websocket_frames', transport_dep],
   ['websocket_upgrade', transport_dep],
+  ['work_queue', jetstream_dep],
 ]
 
 if get_option('companion')

@@ -14,6 +14,7 @@
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
 #include "s2/writer.h"
+#include "store/store_format.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -454,6 +455,48 @@ TEST(Backup, FitsTheAccountOrNot) {
   EXPECT_TRUE(Has(Restore(world, ReadGolden("backup-2.15.1.s2")), "10065"));
   EXPECT_TRUE(Has(world.Ask("$JS.API.STREAM.RESTORE.OTHER", R"({"config":{"name":"OTHER"}})"),
                   R"("err_code":10130)"));
+}
+
+TEST(Backup, HasHeldAndDyingMessages) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  world.loops_back = true;
+  world.Ask("$JS.API.STREAM.CREATE.ORDERS",
+            R"({"name":"ORDERS","subjects":["orders.>"],"retention":"workqueue"})");
+  world.Ask("$JS.API.CONSUMER.CREATE.ORDERS.c",
+            R"({"stream_name":"ORDERS","config":{"durable_name":"c","ack_policy":"explicit",)"
+            R"("metadata":{"martlet.order_by":"subject","martlet.dead_letter":"term"}}})");
+  for (const std::string key : {"a", "a", "b", "b"}) world.Ask("orders." + key, key);
+  const auto pull = [&] {
+    world.Publish("$JS.API.CONSUMER.MSG.NEXT.ORDERS.c", "9", "in");
+    world.Pass(2 * kMillisecondNs);
+    return world.TakeSent("in");
+  };
+  world.Ask(pull().at(1).reply, "+TERM why");
+
+  // What nats-server reads: all four are pending, with numbers that rise as their sequences do.
+  std::string entry;
+  json::Writer json(entry);
+  world.Find("ORDERS")->consumers().Find("c")->WriteBackup(json);
+  EXPECT_TRUE(Has(entry, R"("state":{"delivered":{"consumer_seq":4,"stream_seq":4})")) << entry;
+  EXPECT_TRUE(Has(entry, R"("2":{"Sequence":2,)")) << entry;
+
+  const Backup backup = BackUp(world, "ORDERS");
+  store::SimulatedDisk other(2);
+  World restored(&other);
+  restored.loops_back = true;
+  restored.Ask("$JS.API.STREAM.CREATE.DEAD", R"({"name":"DEAD","subjects":["$DLQ.>"]})");
+  Restore(restored, backup.bytes, 1000,
+          R"({"config":{"name":"ORDERS","subjects":["orders.>"],"retention":"workqueue"}})");
+  EXPECT_EQ(store::ReadFormat(other), store::Format::kQueues);
+  restored.Start();
+  restored.Publish("$JS.API.CONSUMER.MSG.NEXT.ORDERS.c", "9", "in");
+  restored.Pass(2 * kMillisecondNs);
+  const auto sent = restored.TakeSent("in");
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_TRUE(sent[0].reply.starts_with("$JS.ACK.ORDERS.c.1.4.3.")) << sent[0].reply;
+  EXPECT_EQ(restored.Find("DEAD")->log().state().messages, 1U);
+  EXPECT_EQ(restored.Find("ORDERS")->log().state().messages, 3U);
 }
 
 }  // namespace

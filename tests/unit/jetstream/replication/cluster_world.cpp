@@ -133,6 +133,11 @@ std::string ClusterWorld::Server::Complaint() {
 
 bool ClusterWorld::Server::Publish(const Outgoing& message) {
   if (world_.on_publish && !is_dying_) world_.on_publish(message);
+  // A dead letter goes to a stream, and the ack to a consumer.
+  if (message.purpose == Purpose::kRepublish || message.subject.starts_with("$JSC.R.")) {
+    return !is_dying_ && world_.Publish(index_, {message.account, message.subject, message.reply,
+                                                 message.headers, message.body});
+  }
   const auto open = world_.open_.find(message.subject);
   if (is_dying_ || open == world_.open_.end() || world_.now_ < lacks_interest_until) return false;
   if (world_.routes_[index_][open->second.via] != Route::kUp) return true;
@@ -143,7 +148,14 @@ bool ClusterWorld::Server::Publish(const Outgoing& message) {
   return true;
 }
 
-bool ClusterWorld::Server::IsWanted(AccountId account, std::string_view subject) {
+bool ClusterWorld::Server::IsWanted(AccountId account, std::string_view subject,
+                                    Audience audience) {
+  const auto subscribes = [&](const Server& one) {
+    return world_.routes_[index_][one.index_] != Route::kDown &&
+           one.HasSubscribed(account, subject, false, 0);
+  };
+  if (audience == Audience::kAnybodyOrStream && std::ranges::any_of(world_.servers, subscribes))
+    return true;
   const auto open = world_.open_.find(subject);
   return open != world_.open_.end() && open->second.account == account &&
          world_.now_ >= lacks_interest_until;

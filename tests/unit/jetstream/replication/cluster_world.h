@@ -68,9 +68,9 @@ class ClusterWorld {
                                   bool is_for_hubs) override;
     void Unsubscribe(uint64_t subscription) override { subscriptions.erase(subscription); }
     bool Publish(const Outgoing& message) override { return server_.Publish(message); }
-    bool IsWanted(AccountId account, std::string_view subject, Audience /*audience*/,
+    bool IsWanted(AccountId account, std::string_view subject, Audience audience,
                   std::string_view /*group*/) override {
-      return server_.IsWanted(account, subject);
+      return server_.IsWanted(account, subject, audience);
     }
     bool IsCongested() override { return false; }
     void WantWork() override { wants_work = true; }
@@ -137,7 +137,7 @@ class ClusterWorld {
     static constexpr uint64_t kNoTime = UINT64_MAX / 2;
 
     bool Publish(const Outgoing& message);
-    bool IsWanted(AccountId account, std::string_view subject);
+    bool IsWanted(AccountId account, std::string_view subject, Audience audience);
     void Report(const std::string& line);
     int64_t Now();
     bool SendFrame(uint64_t server, unsigned shard, std::string_view frame);

@@ -9,10 +9,13 @@ replication_test = executable('replication_test',
    'scenarios_test.cpp',
    'shards_test.cpp',
    'simulation_test.cpp',
-   'transfer_test.cpp'],
+   'transfer_test.cpp',
+   'work_queue_test.cpp'],
   include_directories: include_directories('../../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
 test('replication', replication_test, suite: 'unit', protocol: 'gtest')
 test('long-replication', replication_test, args: '--gtest_filter=Simulation.Loses*',
   env: {'MARTLET_SEEDS': '100000'}, suite: 'long', protocol: 'gtest', timeout: 14400)
+test('long-work-queue', replication_test, args: '--gtest_filter=WorkQueue.*',
+  env: {'MARTLET_SEEDS': '10000'}, suite: 'long', protocol: 'gtest', timeout: 3600)

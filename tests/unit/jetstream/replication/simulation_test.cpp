@@ -1,7 +1,6 @@
 // Clusters under random faults. MARTLET_SEED names the first seed, and MARTLET_SEEDS how many.
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <iostream>
 #include <string>
 #include <vector>
@@ -12,14 +11,10 @@
 #include "cluster_world.h"
 #include "jetstream/replication/cluster_info.h"
 #include "rounds.h"
+#include "seeds.h"
 
 namespace martlet::jetstream {
 namespace {
-
-uint64_t Setting(const char* name, uint64_t usual) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
-  return value == nullptr ? usual : std::stoull(value);
-}
 
 class Simulation {
  public:
@@ -294,8 +289,8 @@ class Simulation {
 };
 
 TEST(Simulation, LosesNothingThatItHasAcknowledged) {
-  const uint64_t first = Setting("MARTLET_SEED", 1);
-  const uint64_t seeds = Setting("MARTLET_SEEDS", Rounds(150U));
+  const uint64_t first = SeedSetting("MARTLET_SEED", 1);
+  const uint64_t seeds = SeedSetting("MARTLET_SEEDS", Rounds(150U));
   uint64_t successes = 0;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     Simulation simulation(seed);
