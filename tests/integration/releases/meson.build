@@ -8,7 +8,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
     'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],
   }
   if has_replication
-    release_programs += {'stream-shards': ['test_release_shards.py', 'test']}
+    release_programs += {'stream-shards': ['test_release_shards.py', 'test'], 'queues': ['test_release_queues.py', 'test']}
     foreach change : ['upgrade-restart', 'upgrade-in_place', 'downgrade-restart', 'downgrade-in_place']
       release_programs += {'cluster-' + change.replace('_', '-'): ['test_release_changes.py', 'cluster and ' + change]}
     endforeach

@@ -5,21 +5,10 @@ import time
 
 import pytest
 
+from backups import back_up, restore
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import accounts
 from roaming_client import error_code
-
-
-def back_up(client, stream):
-    sid = client.subscribe("backup")
-    answer = client.change("STREAM.SNAPSHOT." + stream, deliver_subject="backup", chunk_size=4096)
-    chunks = []
-    while (message := client.next(sid)).body:
-        chunks.append(message.body)
-        if message.reply:
-            client.publish(message.reply)
-    assert message.status in ("", "204")
-    return answer, chunks
 
 
 @pytest.mark.parametrize("replicas", [3, 1])
@@ -44,13 +33,6 @@ def test_a_backup_is_restored_with_its_consumers(three, replicas):
     assert len(three.peers("S")) == replicas
     three.check_copies("S", sent | app.fill("S", 1))
     assert app.pull("S", "c", 1)[0].sequence == 5
-
-
-def restore(client, backup, chunks):
-    subject = client.change("STREAM.RESTORE.S", config=backup["config"], state=backup["state"])["deliver_subject"]
-    for chunk in chunks:
-        client.once(subject, chunk)
-    return client.once(subject).json()
 
 
 def test_a_confirmed_restore_outlives_the_server_that_took_it(three):

@@ -14,6 +14,7 @@ FEATURE_TEXTS = {
     "replicated streams": b"runs an earlier version: upgrade it first",
     "upgrades in place": b"MARTLET_HANDOVER",
     "TLS across upgrades": b"upgrade_keeps_tls",
+    "work queues": b"martlet.order_by",
 }
 
 

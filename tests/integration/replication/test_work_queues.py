@@ -1,0 +1,97 @@
+"""Order per key and dead letters on real servers: leader changes, kills, upgrades, backups and permissions."""
+import collections
+
+import pytest
+
+from backups import back_up, restore
+from harness import expect_delivery, wait_for
+from replicated import accounts
+
+FEATURES = {"martlet.order_by": "subject", "martlet.dead_letter": "max_deliver,term"}
+
+
+def prepare(app, replicas=3, storage="file", keys="aaabbc"):
+    """Leaves message 1 with a worker, 4 dying without a target, 6 acknowledged, and the others held."""
+    app.add_stream("S", replicas, retention="workqueue", storage=storage)
+    app.add_consumer("S", "c", metadata=FEATURES)
+    for key in keys:
+        app.put("S." + key, key)
+    first, dying, done = app.pull("S", "c", 3)
+    app.request(dying.reply, "+TERM no stock")
+    app.ack(done)
+    return first
+
+
+def finish(app, first, replicas=3):
+    info = app.consumer("S", "c")
+    assert (info["num_ack_pending"], info["num_pending"]) == (2, 3)
+    assert info["config"]["metadata"]["martlet.active"] == "order_by,dead_letter"
+    assert app.once("$JS.API.CONSUMER.MSG.NEXT.S.c", {"batch": 1, "no_wait": True}).status == "404 No Messages"
+    app.add_stream("DEAD", replicas, subjects=["$DLQ.>"])
+    app.ack(first)
+    order = collections.defaultdict(list)
+    for _ in range(3):
+        message, = app.pull("S", "c", 1)
+        order[message.body].append(message.sequence)
+        app.ack(message)
+    expect_delivery(order == {b"a": [2, 3], b"b": [5]}, f"deliveries by key: {order}")
+    app.wait_for_count("S", 0)
+    expect_delivery(app.messages("DEAD") == {1: b"b"}, f"dead letters: {app.messages('DEAD')}")
+
+
+@pytest.mark.parametrize("replicas", [3, 1])
+def test_held_and_dying_messages_outlive_kills(three, replicas):
+    first = prepare(three.app, replicas)
+    if replicas > 1:
+        three.kill_leader("S")
+    three.restart_all()
+    finish(three.app, first, replicas)
+
+
+def test_a_new_replica_gets_them_with_its_copy(three):
+    first = prepare(three.app, replicas=1)
+    three.app.update("S", num_replicas=3)
+    three.step_down("S")
+    finish(three.app, first)
+    assert all((member.store / "martlet/format").read_text() == "7\n" for member in three.members)
+
+
+def test_they_are_part_of_a_backup(three):
+    first = prepare(three.app)
+    backup, chunks = back_up(three.app, "S")
+    three.app.change("STREAM.DELETE.S")
+    assert "error" not in restore(three.app, backup, chunks)
+    three.step_down("S")
+    finish(three.app, first)
+
+
+@pytest.mark.parametrize("storage", ["file", "memory"])
+def test_they_outlive_upgrades_in_place(new_cluster, storage):
+    cluster = new_cluster(own_binary=True)
+    first = prepare(cluster.app, storage=storage)
+    for member in cluster.members:
+        cluster.peers("S")
+        done = member.upgrade("upgrade")
+        assert done.returncode == 0, done.stdout + done.stderr
+        cluster.wait_until_healthy()
+    finish(cluster.app, first)
+
+
+def test_a_worker_can_write_only_to_the_dead_letters_of_its_consumer(new_cluster):
+    worker = ('{user: worker, password: worker, permissions: {subscribe: "_INBOX.>",'
+              ' publish: ["$JS.API.CONSUMER.>", "$JS.ACK.>"]}}')
+    cluster = new_cluster(top=accounts(users=worker))
+    app, other = cluster.app, cluster.client(user="other")
+    for client in app, other:
+        client.add_stream("DEAD", subjects=["$DLQ.>"], allow_rollup_hdrs=True)
+    app.put("$DLQ.earlier", "stays")
+    app.add_stream("S", allow_rollup_hdrs=True)
+    app.put("S.a", "x", {"Nats-Rollup": "all", "Nats-Subject": "elsewhere"})
+    restricted = cluster.client(cluster.followers("S")[0], user="worker")
+    restricted.add_consumer("S", "c", metadata=FEATURES)
+    message, = restricted.pull("S", "c", 1)
+    restricted.request(message.reply, "+TERM a\r\nNats-Rollup: all")
+    wait_for(lambda: app.info("DEAD")["state"]["last_seq"] == 2, "the copy")
+    assert app.messages("DEAD") == {1: b"stays", 2: b"x"}
+    assert app.api("STREAM.MSG.GET.DEAD", seq=2)["message"]["subject"] == "$DLQ.S.c.S.a"
+    assert other.count("DEAD") == 0
