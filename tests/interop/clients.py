@@ -189,6 +189,7 @@ class GoClient(Client):
         go_build(b, "./steady", b.out / "steady")
         go_build(b, "./unix-dialer", b.out / "unix-dialer")
         go_build(b, "./maintenance", b.out / "maintenance")
+        go_build(b, "./order-worker", b.out / "order-worker")
 
     def argv(self):
         return [self.builder.out / "interop"]

@@ -11,6 +11,7 @@ import server_process
 from tutorial_shell import ROOT, follow
 
 TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
+WITH_OWN_TESTS = {"migrate", "mqtt", "replace-nats-server", "upgrade", "work-queue"}
 HAS_REPLICATION = "MARTLET_WITHOUT_REPLICATION" not in os.environ
 needs_replication = pytest.mark.skipif(not HAS_REPLICATION, reason="the server is built without replication")
 IN_PLACE, _, ROLLING_RESTART, _ = re.split("## A cluster in place|## Rolling restart|### With replicated streams",
@@ -34,7 +35,7 @@ def with_reference(programs):
             "nats-server": [required(server_process.reference_server(), "nats-server (tools/install-interop)")]}
 
 
-@pytest.mark.parametrize("name", sorted(TUTORIALS.keys() - {"migrate", "mqtt", "replace-nats-server", "upgrade"}))
+@pytest.mark.parametrize("name", sorted(TUTORIALS.keys() - WITH_OWN_TESTS))
 def test_tutorial(name, programs, tmp_path):
     follow(TUTORIALS[name], tmp_path, programs)
 
@@ -48,6 +49,11 @@ def test_upgrading(programs, tmp_path):
 def test_from_an_mqtt_sensor_to_a_stream(programs, nats_cli, tmp_path):
     publisher = required("mosquitto_pub", "mosquitto_pub (tools/install-interop)")
     follow(TUTORIALS["mqtt"], tmp_path, {**programs, "nats": nats_cli, "mosquitto_pub": [publisher]})
+
+
+def test_a_work_queue_with_the_go_client(programs, nats_cli, built_client, tmp_path):
+    worker = built_client("go").builder.out / "order-worker"
+    follow(TUTORIALS["work-queue"], tmp_path, {**programs, "nats": nats_cli, "order-worker": [worker]})
 
 
 @needs_replication

@@ -1,0 +1,1 @@
+../../../../docs/examples/order-worker.go
