@@ -1,5 +1,6 @@
 """An operator with accounts and users, and clients that log in as those."""
 import json
+import secrets
 import time
 
 import jwts
@@ -38,7 +39,9 @@ class User(Client):
         login = {"verbose": False, "headers": True, "no_responders": True, "jwt": account.user_jwt,
                  "sig": account.user.sign(self.info["nonce"])}
         self.send(f"CONNECT {json.dumps(login)}\r\nPING\r\n".encode())
-        self.requests = 0
+        # No later client may have the same inbox: for two seconds after a request from another cluster, nats-server
+        # sends its answers to that subject there, whoever has asked.
+        self.inbox, self.requests = f"_INBOX.{secrets.token_hex(8)}", 0
         while (line := self.line()) != b"PONG":
             if line.startswith(b"-ERR"):
                 self.close()
@@ -47,7 +50,7 @@ class User(Client):
     def ask(self, subject, body=b""):
         body = body.encode() if isinstance(body, str) else body
         self.requests += 1
-        inbox = f"_INBOX.{id(self)}.{self.requests}"
+        inbox = f"{self.inbox}.{self.requests}"
         self.send(f"SUB {inbox} {self.requests}\r\nPUB {subject} {inbox} {len(body)}\r\n".encode() + body + b"\r\n")
 
     def answer(self):
