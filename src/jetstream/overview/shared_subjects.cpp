@@ -21,6 +21,18 @@ bool CanBeShared(std::string_view subject) {
   return !subject::IsClusterScoped(subject) && !subject::IsMqttCopy(subject);
 }
 
+constexpr std::string_view kBucketStreamPrefix = "KV_";
+constexpr std::string_view kKeysRoot = "$KV.";
+
+// Whether the stream is a bucket that takes its keys on this subject. A mirror has no subjects, so
+// a write cannot change it by mistake.
+bool IsBucketSubject(std::string_view stream, std::string_view subject) {
+  if (!stream.starts_with(kBucketStreamPrefix) || !subject.starts_with(kKeysRoot)) return false;
+  stream.remove_prefix(kBucketStreamPrefix.size());
+  subject.remove_prefix(kKeysRoot.size());
+  return subject.starts_with(stream) && subject.substr(stream.size()) == ".>";
+}
+
 // The answers to STREAM.NAMES, whose subjects end with the number of their question.
 struct NamesAnswers {
   void Take(const Incoming& message) {
@@ -64,13 +76,15 @@ SharedSubjects::Findings SharedSubjects::FindOverlaps(Context& asker) {
     asker.steps += Host::kWalkedFilters;
     for (const auto& [account, cluster, filter] : filters) {
       const auto listing = listings.find(account);
-      if (listing == listings.end() || !CanBeShared(filter)) continue;
+      const bool is_for_keys = filter.starts_with(kKeysRoot);
+      if (listing == listings.end() || !(is_for_keys || CanBeShared(filter))) continue;
       for (const std::string& name : listing->second->Names(filter)) {
         const auto config = listing->second->Find(name).config;
         if (config == nullptr) continue;
         asker.steps += config->subjects.size();
         for (const std::string& own : config->subjects) {
-          if (found.size() < kSubjectsMax && CanBeShared(own) && subject::Overlap(own, filter))
+          const bool matters = is_for_keys ? IsBucketSubject(name, own) : CanBeShared(own);
+          if (found.size() < kSubjectsMax && matters && subject::Overlap(own, filter))
             found[{account, name, cluster, own}].interest += base::HashBytes(filter, 0);
         }
       }
@@ -126,8 +140,6 @@ void SharedSubjects::Ask(Context& asker) {
 }
 
 void SharedSubjects::Diagnose(Context& asker, std::vector<metrics::Diagnosis>& out) {
-  constexpr size_t kNamedMax = 8;
-  constexpr auto kWarning = metrics::Diagnosis::Severity::kWarning;
   const Findings before = std::exchange(findings_, FindOverlaps(asker));
   for (auto& [key, finding] : findings_) {
     const auto known = before.find(key);
@@ -139,15 +151,22 @@ void SharedSubjects::Diagnose(Context& asker, std::vector<metrics::Diagnosis>& o
   }
   Ask(asker);
 
-  std::map<AccountId, std::string> names;
+  AccountNames names;
   for (const Account* const account : asker.engine.enabled_accounts())
     names[account->id()] = account->name();
+  ReportSubjects(names, out);
+  ReportBuckets(names, out);
+}
+
+void SharedSubjects::ReportSubjects(AccountNames& names,
+                                    std::vector<metrics::Diagnosis>& out) const {
+  constexpr auto kWarning = metrics::Diagnosis::Severity::kWarning;
   size_t count = 0;
   const Key* last = nullptr;
   for (const auto& [key, finding] : findings_) {
     const bool is_told = last != nullptr && last->account == key.account &&
                          last->stream == key.stream && last->cluster == key.cluster;
-    if (finding.theirs.empty() || is_told) continue;
+    if (finding.theirs.empty() || is_told || IsBucketSubject(key.stream, key.subject)) continue;
     last = &key;
     if (++count > kNamedMax) continue;
     out.push_back({"shared_subject", kWarning,
@@ -162,6 +181,34 @@ void SharedSubjects::Diagnose(Context& asker, std::vector<metrics::Diagnosis>& o
                    "More streams share subjects with another cluster: " +
                        std::to_string(count - kNamedMax) + ".",
                    "Give them different subjects."});
+  }
+}
+
+// A bucket for each region is a sound design with other clients, so this is no warning.
+void SharedSubjects::ReportBuckets(AccountNames& names,
+                                   std::vector<metrics::Diagnosis>& out) const {
+  constexpr auto kInfo = metrics::Diagnosis::Severity::kInfo;
+  size_t count = 0;
+  for (const auto& [key, finding] : findings_) {
+    if (finding.theirs != key.stream || !IsBucketSubject(key.stream, key.subject)) continue;
+    if (++count > kNamedMax) continue;
+    out.push_back(
+        {.kind = "same_bucket_name",
+         .severity = kInfo,
+         .text = "The bucket " + key.stream.substr(kBucketStreamPrefix.size()) + " of account " +
+                 names[key.account] + " has a namesake in cluster " + key.cluster +
+                 ". A client here that writes keys without their domain, as nats-py does, "
+                 "changes this cluster's bucket even if it has opened the other one.",
+         .fix = "Connect such writers to the bucket's cluster, or give the buckets different "
+                "names.",
+         .account = names[key.account],
+         .stream = key.stream});
+  }
+  if (count > kNamedMax) {
+    out.push_back({"same_bucket_name", kInfo,
+                   "More buckets have a namesake in another cluster: " +
+                       std::to_string(count - kNamedMax) + ".",
+                   "Give them different names."});
   }
 }
 

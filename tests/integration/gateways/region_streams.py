@@ -143,6 +143,10 @@ def shared_subjects(server):
     return [one["text"] for one in server.json("/diagz")["diagnoses"] if one["kind"] == "shared_subject"]
 
 
+def namesake_buckets(server):
+    return [one for one in server.json("/diagz")["diagnoses"] if one["kind"] == "same_bucket_name"]
+
+
 def migrate(martlet, source, target, *flags):
     """Returns the exit status and all that the command prints."""
     done = subprocess.run([*martlet, "jetstream", "migrate", "--from", f"a:p@127.0.0.1:{source.port}", "-s",

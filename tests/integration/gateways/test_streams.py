@@ -11,6 +11,7 @@ from region_streams import (
     Visitor,
     is_martlet,
     migrate,
+    namesake_buckets,
     only_in,
     origin,
     shared_subjects,
@@ -134,6 +135,7 @@ def test_streams_that_share_a_subject_are_diagnosed(stage, mix):
     Visitor(west, user="b").add_stream("OF_B", "orders.>")
     spy = Visitor(west).subscribe("watched")
     wait_for_path(here, "watched", spy)
+    wait_for(lambda: namesake_buckets(east), "the buckets, which have a diagnosis of their own")
     assert shared_subjects(east) == []
 
     there.add_stream("NEW", "orders.new.*")
@@ -145,6 +147,30 @@ def test_streams_that_share_a_subject_are_diagnosed(stage, mix):
     # This changes no interest.
     there.add_stream("LATE", "watched")
     wait_for(lambda: "stream LATE" in "".join(shared_subjects(east)), "a stream behind a client's interest")
+
+
+@pytest.mark.parametrize("mix", ["M-M", pytest.param("MMM-M", marks=replicated)])
+def test_buckets_of_the_same_name_are_diagnosed(stage, mix):
+    east, west = (members[0] for members in start(stage, mix).regions)
+    here, there = Visitor(east), Visitor(west)
+    for name in "b", "watched", "of_b", "ours":
+        bucket(here, name)
+    bucket(Visitor(west, user="b"), "of_b")
+    bucket(there, "theirs")
+    here.add_stream("KV_theirs", mirror=origin("west", "KV_theirs"))
+    there.add_stream("KV_ours", mirror=origin("east", "KV_ours"))
+    # A client's interest looks like that of a bucket.
+    spy = Visitor(west).subscribe("$KV.watched.>", "keys").subscribe("$KV.ours.>", "mirrored").subscribe("last")
+    wait_for_path(here, "last", spy)
+    assert namesake_buckets(east) == []
+
+    bucket(there)
+    (found,) = wait_for(lambda: namesake_buckets(east), "a diagnosis")
+    assert (found["severity"], found["account"], found["stream"]) == ("info", "A", "KV_b")
+    assert found["text"].startswith("The bucket b of account A has a namesake in cluster west.")
+    assert shared_subjects(east) == []
+    there.api("STREAM.DELETE.KV_b")
+    wait_for(lambda: not namesake_buckets(east), "its end")
 
 
 def test_placement_and_origins_name_their_cluster(stage):
