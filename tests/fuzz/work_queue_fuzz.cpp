@@ -6,6 +6,7 @@
 // Held to be true: a copy has each of its own headers once; no object is used after its end and no
 // check fails; the engine comes to rest; no more messages are open than the stream has.
 #include <cstddef>
+#include <utility>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
@@ -33,6 +34,10 @@ void Parse(std::string_view text) {
     if (ReadQueueSettings(config, settings).empty() && settings.order)
       CHECK(settings.order->TextOf(text, text, buffer).size() <= text.size());
   }
+  uint64_t last = 0;
+  ReadKeyList(text, [&](uint64_t sequence, KeyHash key) {
+    CHECK(sequence > std::exchange(last, sequence) && key != kNoKey);
+  });
   const std::string reason = TerminatedReason(text);
   const Death death = {"S", "c", 1, 1, reason};
   const std::string headers = DeadLetterHeaders(death, {1, 1, "s.a", text, ""});
@@ -131,8 +136,10 @@ class QueueSteps {
     if (Own() == nullptr) return;
     ConsumerRecord record = Own()->Record();
     QueueRecord& queue = record.queue.emplace(QueueRecord{.next = 1 + Small()});
-    for (uint64_t left = Small(); left > 0; --left) {
-      queue.keys.push_back(Small() % 4);
+    KeyListWriter add_key(queue.keys);
+    for (uint64_t left = Small(), sequence = 0; left > 0; --left) {
+      sequence += 1 + Small() % 3;
+      add_key(sequence, static_cast<KeyHash>(1 + Small() % 3));
       queue.leases.push_back(static_cast<int64_t>(Small()));
       queue.dying.push_back({Small(), "a\r\nb"});
     }

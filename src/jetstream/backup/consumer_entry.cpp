@@ -9,7 +9,7 @@
 
 #include <absl/container/btree_map.h>
 
-#include "jetstream/consumer/key_table.h"
+#include "jetstream/consumer/key_list.h"
 #include "jetstream/fields.h"
 
 namespace martlet::jetstream {

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <vector>
 
 namespace martlet::jetstream {
 
@@ -79,30 +78,5 @@ class KeyTable {
   std::deque<Row> rows_;  // neither the first nor the last is erased
   size_t erased_ = 0;
 };
-
-/// Writes rows as they are stored: for each, the distance from the sequence before, and the key.
-class KeyListWriter {
- public:
-  explicit KeyListWriter(std::vector<uint64_t>& list) : list_(list) {}
-
-  void operator()(uint64_t sequence, KeyHash key) {
-    list_.insert(list_.end(), {sequence - last_, key});
-    last_ = sequence;
-  }
-
- private:
-  std::vector<uint64_t>& list_;
-  uint64_t last_ = 0;
-};
-
-/// Calls `visit(sequence, key)` for each row of such a list.
-template <class Visit>
-void ReadKeyList(const std::vector<uint64_t>& list, Visit&& visit) {
-  uint64_t sequence = 0;
-  for (size_t at = 0; at + 1 < list.size(); at += 2) {
-    sequence += list[at];
-    visit(sequence, static_cast<KeyHash>(list[at + 1]));
-  }
-}
 
 }  // namespace martlet::jetstream

@@ -35,7 +35,7 @@ KeyHash HashOfKey(std::string_view text);
 /// Source: docs/work-queues.md.
 struct QueueSettings {
   static constexpr size_t kDefaultWindow = 100'000;
-  /// All held messages are in one Raft entry after a change of leader, at about six bytes each.
+  /// All held messages are in one Raft entry after a change of leader, at up to ten bytes each.
   static constexpr size_t kWindowMax = 1'000'000;
 
   std::optional<KeyRule> order;

@@ -17,6 +17,7 @@
 #include "jetstream/stream/stream_config.h"
 #include "raft/types.h"
 #include "store/log_index.h"
+#include "jetstream/consumer/key_list.h"
 
 namespace martlet::jetstream {
 
@@ -36,7 +37,7 @@ struct DyingRecord {
 struct QueueRecord {
   using IsObject = void;
   uint64_t next = 0;            // see ConsumerRecord::position(); not in a change
-  std::vector<uint64_t> keys;   // see KeyListWriter; a message is held unless pending or leased
+  std::string keys;   // see key_list.h; a message is held unless pending or leased
   std::vector<int64_t> leases;  // for each: its sequence, its deliveries, and the time of the end
   std::vector<DyingRecord> dying;
 
@@ -74,7 +75,8 @@ struct ConsumerRecord {
   /// After `queue` has its keys.
   void set_position(uint64_t sequence) {
     if (queue) queue->next = sequence;
-    next = queue && !queue->keys.empty() ? std::min(sequence, queue->keys.front()) : sequence;
+    KeyListReader first(queue ? std::string_view(queue->keys) : "");
+    next = first.Next() ? std::min(sequence, first.sequence()) : sequence;
   }
 
   template <class F, class Self>

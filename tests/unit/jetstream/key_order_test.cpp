@@ -1,6 +1,8 @@
 #include "jetstream/consumer/key_order.h"
 
 #include <algorithm>
+#include <vector>
+#include <utility>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -15,6 +17,7 @@
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/headers.h"
 #include "rounds.h"
+#include "jetstream/consumer/key_list.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -102,6 +105,21 @@ TEST(KeyOrder, NamesTheLargestBacklogAndWhatBlocksIt) {
 TEST(KeyOrder, TheStoredHashIsCrc32c) {
   EXPECT_EQ(HashOfKey("123456789"), 0xE3069283U);
   EXPECT_EQ(HashOfKey(""), kNoKey);
+}
+
+TEST(KeyList, HasItsStoredForm) {
+  using Rows = std::vector<std::pair<uint64_t, KeyHash>>;
+  const Rows rows = {{1, 5}, {2, 5}, {40, 5}, {uint64_t{1} << 62U, UINT32_MAX}};
+  std::string list;
+  KeyListWriter add(list);
+  for (const auto& [sequence, key] : rows) add(sequence, key);
+  EXPECT_EQ(list, "352k2p|~~~~~~~~~~7~~~~~~3");
+  Rows read;
+  const auto note = [&](uint64_t sequence, KeyHash key) { read.emplace_back(sequence, key); };
+  EXPECT_TRUE(ReadKeyList(list, note));
+  EXPECT_EQ(read, rows);
+  for (const char* const bad : {"2", "3", "30", "350", "35k", "35 ", "3~~~~~~4"})
+    EXPECT_FALSE(ReadKeyList(bad, note)) << bad;
 }
 
 std::string KeyOf(const std::string& rule, std::string_view subject,
