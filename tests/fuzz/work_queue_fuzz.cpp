@@ -6,11 +6,11 @@
 // Held to be true: a copy has each of its own headers once; no object is used after its end and no
 // check fails; the engine comes to rest; no more messages are open than the stream has.
 #include <cstddef>
-#include <utility>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"

@@ -88,7 +88,8 @@ std::string StreamDraft::SetQueuePosition(ConsumerRecord record) {
     return "is not valid here: " + wrong;
   if (!record.queue || record.delivered.size() != 2 || record.floor.size() != 2 ||
       record.pending.size() % 3 != 0 || record.redelivered.size() % 2 != 0 ||
-      record.position() == 0 || !ReadKeyList(record.queue->keys, [](uint64_t, KeyHash) {}) || last.config.ack_policy != AckPolicy::kExplicit)
+      record.position() == 0 || !ReadKeyList(record.queue->keys, [](uint64_t, KeyHash) {}) ||
+      last.config.ack_policy != AckPolicy::kExplicit)
     return "has an invalid position";
   last.delivered = std::move(record.delivered);
   last.floor = std::move(record.floor);

@@ -19,9 +19,11 @@ void AckState::NoteChanged(uint64_t sequence) {
 
 void AckState::AllowAnyOrder(const KeyOrder* keys) {
   keys_ = keys;
-  if (first_deliveries_ != nullptr) return;
-  first_deliveries_ = std::make_unique<absl::btree_multiset<uint64_t>>();
-  for (const auto& [sequence, pending] : pending_) first_deliveries_->insert(pending.delivery);
+  if (first_deliveries_ == nullptr) {
+    first_deliveries_ = std::make_unique<absl::btree_multiset<uint64_t>>();
+    for (const auto& [sequence, pending] : pending_) first_deliveries_->insert(pending.delivery);
+  }
+  FindFloor();
 }
 
 void AckState::OnOtherChange(uint64_t sequence) {

@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "jetstream/consumer/consumer_config.h"
+#include "jetstream/consumer/key_list.h"
 #include "jetstream/consumer/pull_requests.h"
 #include "jetstream/fields.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_config.h"
 #include "raft/types.h"
 #include "store/log_index.h"
-#include "jetstream/consumer/key_list.h"
 
 namespace martlet::jetstream {
 
@@ -37,7 +37,7 @@ struct DyingRecord {
 struct QueueRecord {
   using IsObject = void;
   uint64_t next = 0;            // see ConsumerRecord::position(); not in a change
-  std::string keys;   // see key_list.h; a message is held unless pending or leased
+  std::string keys;             // see key_list.h; a message is held unless pending or leased
   std::vector<int64_t> leases;  // for each: its sequence, its deliveries, and the time of the end
   std::vector<DyingRecord> dying;
 

@@ -1,23 +1,23 @@
 #include "jetstream/consumer/key_order.h"
 
 #include <algorithm>
-#include <vector>
-#include <utility>
 #include <cstdint>
 #include <iterator>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/random.h"
 #include "jetstream/consumer/dead_letter_copy.h"
+#include "jetstream/consumer/key_list.h"
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/headers.h"
 #include "rounds.h"
-#include "jetstream/consumer/key_list.h"
 
 namespace martlet::jetstream {
 namespace {
