@@ -60,14 +60,16 @@ std::string BehindBlocker(const OrderRow& order) {
 
 // It names commands without their arguments, because a name may be unsafe to paste into a shell.
 std::string HowToUnblock(const ConsumerRow& row) {
-  return "Find out why the workers do not finish sequence " +
-         std::to_string(row.order->blocking_sequence) +
-         "; nats stream get shows it. To free the key, let a worker acknowledge or terminate it, "
-         "or remove it with nats stream rmm. " +
-         (row.max_deliver > 0
-              ? "It ends by itself at max_deliver, which is " + std::to_string(row.max_deliver) +
-                    "."
-              : "With max_deliver and martlet.dead_letter, such a message is set aside by itself.");
+  const std::string fix =
+      "Find out why the workers do not finish sequence " +
+      std::to_string(row.order->blocking_sequence) +
+      " (nats stream get shows it). To free the key, let a worker acknowledge or terminate it, or "
+      "remove it for all consumers (nats stream rmm). ";
+  if (row.dead_letters && row.dead_letters->is_failing())
+    return fix + "If it is dying, the key stays busy until its dead letter is stored.";
+  if (row.max_deliver > 0)
+    return fix + "It ends by itself at max_deliver (" + std::to_string(row.max_deliver) + ").";
+  return fix + "With max_deliver and martlet.dead_letter, such a message is set aside by itself.";
 }
 
 Diagnosis FullWindow(const ConsumerView& consumer) {
@@ -184,8 +186,9 @@ std::vector<Diagnosis> ExplainWaiting(const ConsumerView& consumer) {
   const ConsumerRow& row = consumer.row;
   std::vector<Diagnosis> out = DiagnoseStuck(consumer);
   if (row.is_paused) {
-    out.push_back(AboutConsumer(consumer, "paused", "It is paused, and delivers nothing.",
-                                "nats consumer resume ends the pause before its time."));
+    out.push_back(
+        AboutConsumer(consumer, "paused", "It is paused, and delivers nothing.",
+                      "Wait until the pause ends, or end it now (nats consumer resume)."));
   }
   if (LacksWorkers(consumer)) out.push_back(NoWorkers(consumer));
   const bool has_said_so = !out.empty() && out.front().kind == kDeadLettersFailing;

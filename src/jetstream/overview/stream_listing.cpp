@@ -23,14 +23,13 @@ void WriteRowConfig(const std::string& config, json::Writer& json) {
 }
 
 void WriteOrderRow(const OrderRow& order, json::Writer& json) {
-  constexpr size_t kKeyBytesMax = 256;
   json.Key("order");
   json.BeginObject();
   json.Member("by", order.by);
   json.Member("window", order.window);
   json.Member("keys", order.keys);
   if (order.largest_held > 0) {
-    json.Member("largest_key", std::string_view(order.largest_key).substr(0, kKeyBytesMax));
+    json.Member("largest_key", order.largest_key);
     json.Member("largest_held", order.largest_held);
     json.Member("blocking_seq", order.blocking_sequence);
     json.Member("blocking_deliveries", order.blocking_deliveries);
