@@ -12,7 +12,8 @@ from harness import Client, free_port, wait_for
 from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
-from stuck_queues import add_idle_consumers, publish_many
+from roaming_client import RoamingClient
+from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
 from superclusters import Stage, url
 
 VIEWS = ("overview", "cluster", "connections", "streams", "diagnoses")
@@ -147,7 +148,7 @@ def test_search_leads_to_the_pages_of_a_stream_a_consumer_and_a_connection(brows
     publish_many(cluster.app, "s.a", 3)
     console = f"http://127.0.0.1:{first.monitor_port}/console"
     browser.driver.get(console + "#streams")
-    browser.wait_for("Consumers, by lag: 200 of 211")
+    browser.wait_for("Consumers: 200 of 211")
     assert consumer not in browser.text()
     browser.search('&c="%')
     browser.follow(consumer)
@@ -179,6 +180,27 @@ def test_search_leads_to_the_pages_of_a_stream_a_consumer_and_a_connection(brows
                            ("connection?cid=99999", "no connection with"), ("consumer?acc", "Dropped messages")):
         browser.driver.get(f"{console}#{address}")
         browser.wait_for(words)
+    assert browser.driver.get_log("browser") == []
+
+
+def test_the_page_of_a_consumer_says_why_it_is_stuck(browser, server):
+    one = server("-m", "-1", config='jetstream {store_dir: "{dir}"}\n' + accounts())
+    app = RoamingClient([one])
+    app.add_stream("S", 1, storage="memory")
+    terminate_without_a_target(app, "S", "mail", 3, max_ack_pending=3)
+    block_key(app, "S", "orders", 120)
+    app.api("CONSUMER.PAUSE.S.mail", pause_until="2200-01-01T00:00:00Z")
+    browser.driver.get(f"http://127.0.0.1:{one.monitor_port}/console#diagnoses")
+    browser.wait_for("2 problems", "120 messages")
+    browser.check_looks("stuck-diagnoses")
+    browser.follow("Show the consumer")
+    browser.wait_for("Dead letters fail.", "has stopped at max_ack_pending", "Paused.", "3 dying · limit 3", "dying 3")
+    browser.check_looks("dying")
+    browser.follow("S")
+    browser.wait_for("orders|121|Key blocked|120|120|", "|mail|8|Dead letters fail|", selector="td")
+    browser.follow("orders")
+    browser.wait_for("Key blocked.", "held 120", "Largest key" + SHOWN_KEY)
+    browser.check_looks("held")
     assert browser.driver.get_log("browser") == []
 
 

@@ -19,6 +19,12 @@ const typeOf = (one) => `${one.type ?? "leaf link"} ${one.mqtt_version ?? ""}`;
 /** @type {(one: Connection) => string} */
 const libraryOf = (one) => `${one.lang ?? ""} ${one.version ?? ""}`.trim();
 
+/**
+ * /connz has up to nine digits.
+ * @type {(one: Connection) => string}
+ */
+const roundTripOf = (one) => (one.rtt ?? "").replace(/^([\d.]+)([nµm]?s)$/, (_, number, unit) => `${Number(Number(number).toPrecision(3))} ${unit}`);
+
 /** @type {(one: Connection) => string} */
 function addressOf(one) {
   if (one.peer_pid !== undefined) return `unix:pid=${one.peer_pid},uid=${one.peer_uid}`;
@@ -39,7 +45,7 @@ export const connectionTable = (rows) =>
     { title: "User", cell: (one) => one.authorized_user ?? "" },
     { title: "Address", cell: addressOf },
     { title: "Library", cell: libraryOf },
-    { title: "Round trip", cell: (one) => one.rtt ?? "", number: true },
+    { title: "Round trip", cell: roundTripOf, number: true },
     { title: "Uptime", cell: (one) => one.uptime, number: true },
   ]);
 
@@ -84,7 +90,7 @@ export function connectionView({ diagz, connz, route }) {
       tile("Backlog", format.bytes(one.pending_bytes)),
       tile("Published", format.exact(one.in_msgs), format.bytes(one.in_bytes)),
       tile("Delivered", format.exact(one.out_msgs), format.bytes(one.out_bytes)),
-      tile("Round trip", one.rtt || format.duration(NaN)),
+      tile("Round trip", roundTripOf(one) || format.duration(NaN)),
       tile("Uptime", one.uptime, `idle for ${one.idle}`)),
     card("Lag", ...historyChart(readings, [{ name: "backlog", value: (reading) => reading.backlog }], format.bytes, 1024)),
     card("Messages a second", ...historyChart(readings, [

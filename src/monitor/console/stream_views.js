@@ -111,9 +111,9 @@ export function streamsView({ diagz }) {
   const { unlisted_streams: moreStreams = 0, unlisted_consumers: moreConsumers = 0 } = diagz;
   return [
     wideCard(`Streams: ${format.part(diagz.streams.length, moreStreams)}`, streamTable(diagz.streams, diagz)),
-    wideCard(`Consumers, by lag: ${format.part(countConsumers(diagz.streams), moreConsumers)}`, consumerTable(diagz.streams)),
-    wideNote("Each server lists up to 200 streams that it leads, and 200 consumers; the search finds the others. "
-      + "A stream without a leader is under Diagnoses."),
+    wideCard(`Consumers: ${format.part(countConsumers(diagz.streams), moreConsumers)}`, consumerTable(diagz.streams)),
+    wideNote("Each server lists up to 200 streams that it leads, and 200 consumers: the stuck ones, then by lag. "
+      + "The search finds the others. A stream without a leader is under Diagnoses."),
     ...incompleteServers(diagz),
   ];
 }
@@ -169,7 +169,7 @@ export function streamView(model) {
       tile("Greatest lag", format.exact(lag))),
     card("Lag", ...historyChart(readings, [{ name: "greatest lag", value: (reading) => reading.lag }], format.count)),
     card("Messages a second", ...historyChart(readings, [{ name: "stored", value: rateOf(readings, "last") }], format.count)),
-    wideCard(`Consumers, by lag: ${format.part(one.consumers.length, more)}`, consumerTable([one], false),
+    wideCard(`Consumers: ${format.part(one.consumers.length, more)}`, consumerTable([one], false),
       more > 0 ? note("To find another one, search for the names of the stream and the consumer.") : ""),
     card("State", facts([
       ["Leader", one.leader ?? diagz.server_name],
@@ -202,9 +202,9 @@ function orderCard({ order, num_held: held = 0 }) {
     ["Held", `${format.exact(held)} of at most ${format.exact(order.window)}`],
     ["Unfinished keys", format.exact(order.keys)],
     ["Largest key", order.largest_key ?? ""],
-    ["Held of that key", format.exactOrNothing(order.largest_held)],
-    ["It waits for sequence", format.exactOrNothing(order.blocking_seq)],
-    ["Deliveries of that", format.exactOrNothing(order.blocking_deliveries)],
+    ["Its held messages", format.exactOrNothing(order.largest_held)],
+    ["Blocking sequence", format.exactOrNothing(order.blocking_seq)],
+    ["Its deliveries", format.exactOrNothing(order.blocking_deliveries)],
   ]))];
 }
 
@@ -212,7 +212,7 @@ function orderCard({ order, num_held: held = 0 }) {
 function deadLetterCard({ dead_letters: letters, num_dying: dying = 0 }, now) {
   if (!letters) return [];
   return [card("Dead letters", facts([
-    ["Sent on", letters.on || "Nothing any more"],
+    ["Sent after", letters.on || "Nothing any more"],
     ["Dying", format.exact(dying)],
     ["Stored under this leader", format.exact(letters.stored)],
     ["Removed without a copy", format.exact(letters.dropped)],
