@@ -28,7 +28,8 @@ def cluster(server_command):
     try:
         started.app.add_stream("S")
         started.app.add_stream("M", mirror={"name": "S"})
-        started.app.add_consumer("S", "c", description=HOSTILE + "\n")
+        started.app.add_consumer("S", "c", description=HOSTILE + "\n",
+                                 metadata={"martlet.order_by": "subject", "martlet.dead_letter": "term"})
         with steady_load(started):
             yield started
     finally:

@@ -123,7 +123,7 @@ def test_the_page_lists_every_metric(server_command):
     cluster = start_cluster(server_command, top=accounts() + secure + gateway + 'mqtt { listen: "127.0.0.1:-1" }\n')
     try:
         cluster.app.add_stream("S")
-        cluster.app.add_consumer("S", "c")
+        cluster.app.add_consumer("S", "c", metadata={"martlet.order_by": "subject", "martlet.dead_letter": "term"})
         member = cluster.leader("S")
         with slow_consumer(member), log_in(member) as client:
             flood(client, "S.a", 1)

@@ -4,10 +4,11 @@ import urllib.parse
 
 import pytest
 
-from harness import Server
-from observed import log_in, start_cluster
+from harness import Server, wait_for
+from observed import log_in, scrape, start_cluster, wait_for_diagnosis
 from replicated import accounts
-from stuck_queues import add_idle_consumers
+from roaming_client import RoamingClient
+from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
 
 CONFIG = 'http: 127.0.0.1:-1\njetstream { store_dir: "{dir}/store", shards: 2 }\n' + accounts()
 
@@ -77,3 +78,50 @@ def test_connections_are_searched_before_they_are_paged(alone):
         assert names("search=bill+other&auth=1") == (1, ["billing 8"])
         assert names("search=other") == (0, [])
         assert names("search=127.0.0.1:") == (3, ["first"])
+
+
+def test_stuck_consumers_are_diagnosed_on_each_member_until_they_go_on(cluster):
+    app = cluster.app
+    app.add_stream("S", storage="memory")
+    terminate_without_a_target(app, "S", "bad", 3, max_ack_pending=3)
+    blocker = block_key(app, "S", "keyed", 120)
+    for member in cluster.members:
+        blocked = wait_for_diagnosis(member, "key_blocked", "120 messages behind sequence 9")
+        assert blocked["text"].endswith("delivered 3 times.")
+        assert (blocked["account"], blocked["stream"], blocked["consumer"]) == ("APP", "S", "keyed")
+        assert "<img src=x" in blocked["text"] and blocked["text"].isprintable()
+        failing = wait_for_diagnosis(member, "dead_letters_failing", "3 dying messages, and has stopped")
+        assert failing["severity"] == "error" and "$DLQ.S.bad.>" in failing["fix"]
+        assert details(member, "S", "keyed")["order"]["largest_key"] == SHOWN_KEY
+        assert "SECRET" not in json.dumps(select(member, acc="APP", stream="S", consumer="bad"))
+    leader = cluster.leader("S")
+    series = scrape(leader)
+    assert "onerror" not in series.text
+    assert [series.sum("martlet_consumer_" + name, stream="S") for name in (
+        "held_messages", "held_limit_messages", "largest_key_messages", "blocking_deliveries", "dying_messages",
+    )] == [120, 1000, 120, 3, 3]
+    totals = scrape(leader, "?consumers=0")
+    assert not totals.all("martlet_consumer_held_messages")
+    assert (totals.sum("martlet_held_messages"), totals.sum("martlet_dying_messages")) == (120, 3)
+    assert {one.labels["cause"]: one.value for one in totals.all("martlet_stuck_consumers")} == {
+        "dead_letters_failing": 1, "key_blocked": 1, "order_window_full": 0}
+    app.add_stream("DEAD", subjects=["$DLQ.>"], storage="memory")
+    app.ack(blocker)
+    member = cluster.followers("S")[0]
+    wait_for(lambda: member.json("/diagz")["diagnoses"] == [], lambda: str(member.json("/diagz")["diagnoses"]))
+    wait_for(lambda: scrape(leader).sum("martlet_dead_letters_total") == 3, "three dead letters")
+    assert scrape(leader).sum("martlet_consumer_dead_letters_total", consumer="bad") == 3
+
+
+def test_a_full_window_and_dropped_dead_letters_on_a_single_server(alone):
+    app = RoamingClient([alone])
+    for name in "ST":
+        app.add_stream(name, 1, storage="memory")
+    block_key(app, "S", "keyed", 10, window=10)
+    publish_many(app, "S.keyed", 5, {"Key": "other"})
+    terminate_without_a_target(app, "T", "bad", 2, max_ack_pending=10)
+    wait_for_diagnosis(alone, "order_window_full", "10 messages behind sequence 1, which has been delivered 3 times")
+    assert wait_for_diagnosis(alone, "dead_letters_failing", "2 dying messages, and goes on")["severity"] == "warning"
+    app.api("STREAM.PURGE.T")
+    wait_for(lambda: scrape(alone).sum("martlet_dropped_dead_letters_total") == 2, "both are dropped")
+    assert [one["kind"] for one in alone.json("/diagz")["diagnoses"]] == ["order_window_full"]
