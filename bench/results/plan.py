@@ -177,6 +177,11 @@ REPORTS = [
            "the publisher wait. Medians of three rounds. The ratio is Martlet over nats-server.",
            f"/usr/bin/python3 bench/gateways/gateway_bench.py --martlet martlet {BOTH} --messages {{count}}",
            count=2_000_000),
+    Report("Work queues", "64 workers take 5 ms for each message of a work queue with three replicas and 10,000 keys, "
+           "over TLS. The stuck key has 50,000 held messages. nats-server keeps order only with `max_ack_pending: 1`, "
+           "and does not sync. Ratios are formed within each of seven rounds.",
+           "/usr/bin/python3 bench/streams/work_queue_bench.py --server martlet-server --reference nats-server "
+           "--load work-queue-load --tls --shards 2 --rounds {count}", count=7),
     Report("Noisy neighbours", "The longest round trip of two other clients, and the growth of the server's memory, "
            "while one connection causes much work. One run; without `-k` there are some forty cases.",
            "/usr/bin/python3 -m pytest tests/integration/test_neighbours.py --server martlet-server "

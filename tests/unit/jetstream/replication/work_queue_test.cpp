@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/check.h"
 #include "cluster_world.h"
 #include "jetstream/headers.h"
 #include "rounds.h"
@@ -229,6 +230,7 @@ class QueueModel {
     for (ClusterWorld::Shard& shard : world_.servers.front().shards()) {
       if (found == nullptr) found = shard.engine->FindAccount("$G")->Find("D");
     }
+    CHECK(found != nullptr);
     return found->log();
   }
   bool AreEqual() {
