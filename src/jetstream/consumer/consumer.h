@@ -72,6 +72,7 @@ class Consumer {
   void Update(ConsumerConfig config);
   /// The `martlet.` keys that are in force.
   QueueSettings features() const;
+  bool has_used_features() const { return queue_ != nullptr; }
   /// Before the Update() that brings those keys. Returns why not, or an empty text.
   std::string SetFeatures(const QueueSettings& settings);
   /// The members of an answer about this consumer, behind the type.

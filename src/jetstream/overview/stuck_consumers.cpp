@@ -13,10 +13,9 @@ namespace {
 constexpr std::string_view kOtherStuckKind = "stuck_consumers";
 
 void AddStuckOfStream(const Account& account, const Stream& stream, StuckConsumers& found) {
-  ConsumerRow row;  // one for all, so that an idle consumer costs no allocation
   for (const auto& [name, consumer] : stream.consumers()) {
-    row.order.reset();
-    row.dead_letters.reset();
+    if (!consumer->has_used_features()) continue;
+    ConsumerRow row;
     consumer->FillRow(row);
     if (row.is_stuck()) found.Add({account.name(), stream.name(), row, account.engine().now()});
   }
