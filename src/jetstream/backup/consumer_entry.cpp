@@ -5,9 +5,10 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include <absl/container/btree_map.h>
+#include <absl/container/flat_hash_set.h>
 
 #include "jetstream/consumer/key_list.h"
 #include "jetstream/fields.h"
@@ -15,23 +16,28 @@
 namespace martlet::jetstream {
 namespace {
 
-// The same position as if each message had been delivered in its turn.
+// The position in front of the first held message. As a pending one it would count as delivered,
+// and so be exhausted under `max_deliver: 1`. The numbers of the deliveries rise with the
+// sequences.
 ConsumerRecord WithoutQueue(const ConsumerRecord& record) {
-  absl::btree_map<uint64_t, int64_t> times;
-  ReadKeyList(record.queue->keys,
-              [&](uint64_t sequence, KeyHash /*key*/) { times[sequence] = record.created_ns; });
-  for (size_t at = 0; at < record.queue->leases.size(); at += 3)
-    times.erase(static_cast<uint64_t>(record.queue->leases[at]));
-  for (size_t at = 0; at < record.pending.size(); at += 3)
-    times[static_cast<uint64_t>(record.pending[at])] = record.pending[at + 2];
-  ConsumerRecord plain = {
-      .delivered = record.delivered, .floor = record.floor, .redelivered = record.redelivered};
-  uint64_t delivery = record.floor.front();
-  for (const auto& [sequence, time_ns] : times) {
-    plain.pending.insert(plain.pending.end(), {static_cast<int64_t>(sequence),
-                                               static_cast<int64_t>(++delivery), time_ns});
-    plain.delivered = {std::max(plain.delivered.front(), delivery),
-                       std::max(plain.delivered.back(), sequence)};
+  absl::flat_hash_set<uint64_t> out;
+  for (const std::vector<int64_t>* const rows : {&record.pending, &record.queue->leases}) {
+    for (size_t at = 0; at < rows->size(); at += 3) out.insert(static_cast<uint64_t>((*rows)[at]));
+  }
+  uint64_t last = record.delivered.back();
+  ReadKeyList(record.queue->keys, [&](uint64_t sequence, KeyHash /*key*/) {
+    if (!out.contains(sequence)) last = std::min(last, sequence - 1);
+  });
+  ConsumerRecord plain = {.delivered = {record.delivered.front(), last}, .floor = record.floor};
+  auto delivery = static_cast<int64_t>(record.floor.front());
+  for (size_t at = 0; at < record.pending.size(); at += 3) {
+    if (std::cmp_greater(record.pending[at], last)) break;
+    plain.pending.insert(plain.pending.end(),
+                         {record.pending[at], ++delivery, record.pending[at + 2]});
+  }
+  for (size_t at = 0; at < record.redelivered.size() && record.redelivered[at] <= last; at += 2) {
+    plain.redelivered.insert(plain.redelivered.end(),
+                             {record.redelivered[at], record.redelivered[at + 1]});
   }
   return plain;
 }

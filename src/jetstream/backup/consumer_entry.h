@@ -9,8 +9,8 @@ namespace martlet::jetstream {
 /// Beside `config` and `state`: the whole record of a consumer with a QueueRecord.
 inline constexpr const char* kOwnRecordMember = "martlet";
 
-/// A server that ignores kOwnRecordMember finds the held messages pending and overdue, so it
-/// delivers them, although in any order.
+/// A server that ignores kOwnRecordMember goes on at the first held message, so it repeats the
+/// later ones that were finished.
 void WriteConsumerEntry(const ConsumerRecord& record, json::Writer& json);
 
 }  // namespace martlet::jetstream

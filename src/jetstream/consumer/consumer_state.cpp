@@ -35,7 +35,10 @@ ConsumerState::ConsumerState(ConsumerRecord record) : head_(std::move(record)) {
 
 // A message keeps its key until it ends, so the keys of a change are either known or new.
 void ConsumerState::ApplyQueue(const std::vector<uint64_t>& messages, const QueueRecord& record) {
-  if (queue_ == nullptr) queue_ = std::make_unique<Queue>();
+  if (queue_ == nullptr) {
+    queue_ = std::make_unique<Queue>();
+    queue_->epoch_ns = record.epoch_ns;
+  }
   std::vector<uint64_t> with_keys;
   ReadKeyList(record.keys, [&](uint64_t sequence, KeyHash key) {
     if (!messages.empty()) with_keys.push_back(sequence);
@@ -99,6 +102,7 @@ ConsumerRecord ConsumerState::Record() const {
   std::erase_if(record.selected, [&](uint64_t sequence) { return sequence < record.next; });
   if (queue_ == nullptr) return record;
   QueueRecord& queue = record.queue.emplace();
+  queue.epoch_ns = queue_->epoch_ns;
   queue_->keys.ForEach(KeyListWriter(queue.keys));
   ListRows(queue_->leases, queue.leases);
   for (const auto& [sequence, reason] : queue_->dying) queue.dying.push_back({sequence, reason});

@@ -29,6 +29,7 @@ class ConsumerState {
 
  private:
   struct Queue {
+    int64_t epoch_ns = 0;
     KeyTable keys;
     absl::btree_map<uint64_t, std::array<int64_t, 3>> leases;
     absl::btree_map<uint64_t, std::string> dying;  // their reasons

@@ -105,7 +105,7 @@ std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& me
     AddHeader(headers, "Martlet-Msg-Id", id);
   AddHeader(headers, "Nats-Msg-Id",
             std::string(death.stream) + "." + std::string(death.consumer) + "." +
-                std::to_string(death.consumer_created_ns) + "." + std::to_string(message.sequence));
+                std::to_string(death.epoch_ns) + "." + std::to_string(message.sequence));
   return headers;
 }
 

@@ -19,7 +19,7 @@ inline constexpr std::string_view kExhaustedReason = "max_deliver";
 struct Death {
   std::string_view stream;
   std::string_view consumer;
-  int64_t consumer_created_ns = 0;
+  int64_t epoch_ns = 0;  // see QueueRecord
   uint64_t deliveries = 0;
   std::string_view reason;
 };
@@ -30,7 +30,7 @@ std::string TerminatedReason(std::string_view text);
 std::string Excerpt(std::string_view text, size_t bytes_max);
 
 std::string DeadLetterSubject(const Death& death, std::string_view subject);
-/// The same message of the same consumer always gets the same `Nats-Msg-Id`.
+/// Within an epoch of a consumer, a message always gets the same `Nats-Msg-Id`.
 std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& message);
 
 /// Returns an empty text for a stream's ack, and the description of a stream's error. Nothing: it

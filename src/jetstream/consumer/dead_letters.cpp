@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "jetstream/account.h"
 #include "jetstream/consumer/consumer_acks.h"
@@ -20,11 +21,11 @@ int64_t RetryPause(uint32_t failures) {
 
 }  // namespace
 
-DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, int64_t consumer_created_ns)
+DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns)
     : consumer_(consumer),
       context_(consumer.context()),
       acks_(acks),
-      consumer_created_ns_(consumer_created_ns),
+      epoch_ns_(epoch_ns),
       inbox_("$JSC.R." + context_.NewId() + "."),
       inlet_(context_.engine, consumer.stream().account_id(), inbox_ + "*",
              {.handler = Handler::Bind<&DeadLetters::OnAnswer>(this),
@@ -101,15 +102,25 @@ void DeadLetters::Send(uint64_t sequence) {
     return;
   }
   Dying& dying = dying_.at(sequence);
-  const Death death = {stream.name(), consumer_.name(), consumer_created_ns_,
+  const Death death = {stream.name(), consumer_.name(), epoch_ns_,
                        acks_.state().Redeliveries(sequence) + 1, dying.reason};
   const std::string subject = DeadLetterSubject(death, message.subject);
   context_.steps += StepsFor(message.body.size());
   if (!context_.host.IsWanted(stream.account_id(), subject, Audience::kAnybodyOrStream, {}))
     return Fail(sequence, "no stream listens on its subject, or that stream has no leader");
   const std::string headers = DeadLetterHeaders(death, message);
+  const size_t bytes = headers.size() + message.body.size();
+  // The other end of a link would close it, now or whenever somebody there reads the copy.
+  const Settings& settings = context_.settings;
+  if (std::cmp_greater(bytes, settings.max_payload_bytes) &&
+      (settings.has_uplinks || settings.has_leaf_port ||
+       context_.host.LinkTo(stream.account_id(), subject) != 0)) {
+    return Fail(sequence, "its copy has " + std::to_string(bytes) +
+                              " bytes, and leaf links need it within max_payload of " +
+                              std::to_string(settings.max_payload_bytes));
+  }
   Unschedule(sequence, dying);
-  dying.sent_bytes = headers.size() + message.body.size();
+  dying.sent_bytes = bytes;
   dying.due_ns = context_.now() + std::max(RetryPause(dying.failures + 1), kTimeoutMinNs);
   in_flight_.emplace(dying.due_ns, sequence);
   in_flight_bytes_ += dying.sent_bytes;

@@ -34,7 +34,8 @@ class DeadLetters {
   static constexpr size_t kInFlightMax = 256;
   static constexpr size_t kInFlightBytesMax = size_t{4} << 20;
 
-  DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, int64_t consumer_created_ns);
+  /// Borrows all arguments.
+  DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns);
 
   bool empty() const { return dying_.empty(); }
   bool IsDying(uint64_t sequence) const { return dying_.contains(sequence); }
@@ -75,7 +76,7 @@ class DeadLetters {
   ConsumerContext& consumer_;
   Context& context_;
   ConsumerAcks& acks_;
-  const int64_t consumer_created_ns_;
+  const int64_t& epoch_ns_;
   const std::string inbox_;  // the sequence follows
   // From the start, so that other servers know of it before the first copy.
   const Inlet inlet_;

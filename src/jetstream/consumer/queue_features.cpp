@@ -1,5 +1,6 @@
 #include "jetstream/consumer/queue_features.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "jetstream/consumer/dead_letter_copy.h"
@@ -36,6 +37,7 @@ std::string QueueFeatures::Configure(const QueueSettings& settings) {
 
 void QueueFeatures::Restore(const QueueSettings& settings, const QueueRecord& record) {
   constexpr size_t kReasonBytesMax = 512;
+  epoch_ns_ = record.epoch_ns;
   settings_ = settings;
   std::unique_ptr<OrderedDelivery> order = settings.order ? MakeOrder(*settings.order) : nullptr;
   if (order) order->Restore(record);
@@ -49,6 +51,7 @@ void QueueFeatures::Restore(const QueueSettings& settings, const QueueRecord& re
 
 QueueRecord QueueFeatures::Record(const std::vector<uint64_t>* only) const {
   QueueRecord record;
+  if (only == nullptr) record.epoch_ns = epoch_ns_;
   if (order_) order_->Record(record, only);
   if (letters_) letters_->Record(record, only);
   return record;
@@ -105,6 +108,7 @@ void QueueFeatures::OnEmptied() {
 
 void QueueFeatures::OnReset(uint64_t sequence) {
   if (letters_) letters_->Clear(sequence);
+  epoch_ns_ = std::max(After(epoch_ns_, 1), consumer_.context().now());
   SetOrder(settings_.order ? MakeOrder(*settings_.order) : nullptr);
 }
 
@@ -122,7 +126,7 @@ void QueueFeatures::SetOrder(std::unique_ptr<OrderedDelivery> order) {
 }
 
 DeadLetters& QueueFeatures::letters() {
-  if (!letters_) letters_ = std::make_unique<DeadLetters>(consumer_, acks_, consumer_created_ns_);
+  if (!letters_) letters_ = std::make_unique<DeadLetters>(consumer_, acks_, epoch_ns_);
   return *letters_;
 }
 

@@ -24,12 +24,12 @@ struct ConsumerRow;
 class QueueFeatures {
  public:
   QueueFeatures(ConsumerContext& consumer, ConsumerCursor& cursor, ConsumerAcks& acks,
-                ConsumerCheckpoint& checkpoint, int64_t consumer_created_ns)
+                ConsumerCheckpoint& checkpoint, int64_t epoch_ns)
       : consumer_(consumer),
         cursor_(cursor),
         acks_(acks),
         checkpoint_(checkpoint),
-        consumer_created_ns_(consumer_created_ns) {}
+        epoch_ns_(epoch_ns) {}
 
   const QueueSettings& settings() const { return settings_; }
   /// Null without `order_by`.
@@ -68,7 +68,7 @@ class QueueFeatures {
   ConsumerCursor& cursor_;
   ConsumerAcks& acks_;
   ConsumerCheckpoint& checkpoint_;
-  const int64_t consumer_created_ns_;
+  int64_t epoch_ns_;  // see QueueRecord
   QueueSettings settings_;
   std::unique_ptr<OrderedDelivery> order_;
   std::unique_ptr<DeadLetters> letters_;

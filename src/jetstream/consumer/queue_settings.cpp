@@ -91,7 +91,9 @@ std::string ReadQueueSettings(const ConsumerConfig& config, QueueSettings& setti
   };
   if (const auto text = value_of(kOrderByKey);
       text && !ReadKeyRule(*text, settings.order.emplace()))
-    return BadMetadataValue(kOrderByKey, *text, "subject, tokens:N[,N...] or header:NAME");
+    return BadMetadataValue(
+        kOrderByKey, *text,
+        "subject, header:NAME, or tokens:N[,N...] with different numbers from 1 to 256");
   if (const auto text = value_of(kOrderWindowKey)) {
     if (!ReadCount(*text, QueueSettings::kWindowMax, settings.window)) {
       return BadMetadataValue(kOrderWindowKey, *text,

@@ -40,6 +40,9 @@ struct QueueRecord {
   std::string keys;             // see key_list.h; a message is held unless pending or leased
   std::vector<int64_t> leases;  // for each: its sequence, its deliveries, and the time of the end
   std::vector<DyingRecord> dying;
+  /// Its creation or last reset; not in a change. It is in the ids of the copies, so that a message
+  /// which dies again after a reset is not taken for a duplicate.
+  int64_t epoch_ns = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -47,6 +50,7 @@ struct QueueRecord {
     field("keys", self.keys);
     field("leases", self.leases);
     field("dying", self.dying);
+    field.Optional("epoch", self.epoch_ns);
   }
 };
 

@@ -474,12 +474,12 @@ TEST(Backup, HasHeldAndDyingMessages) {
   };
   world.Ask(pull().at(1).reply, "+TERM why");
 
-  // What nats-server reads: all four are pending, with numbers that rise as their sequences do.
+  // What nats-server reads: it goes on at message 2, which is held.
   std::string entry;
   json::Writer json(entry);
   world.Find("ORDERS")->consumers().Find("c")->WriteBackup(json);
-  EXPECT_TRUE(Has(entry, R"("state":{"delivered":{"consumer_seq":4,"stream_seq":4})")) << entry;
-  EXPECT_TRUE(Has(entry, R"("2":{"Sequence":2,)")) << entry;
+  EXPECT_TRUE(Has(entry, R"("state":{"delivered":{"consumer_seq":2,"stream_seq":1})")) << entry;
+  EXPECT_TRUE(Has(entry, R"("pending":{"1":{"Sequence":1,)") && !Has(entry, R"("3":{)")) << entry;
 
   const Backup backup = BackUp(world, "ORDERS");
   store::SimulatedDisk other(2);

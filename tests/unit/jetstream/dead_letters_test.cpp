@@ -154,6 +154,41 @@ TEST_F(DeadLetterQueue, ACopyThatIsTooLargeHoldsUpNoOther) {
   EXPECT_EQ(Stored(), 0U);
 }
 
+TEST_F(DeadLetterQueue, WithLeafLinksNoCopyExceedsMaxPayload) {
+  PutTarget();
+  PutConsumer(On());
+  Settings settings = world().engine().settings();
+  settings.has_leaf_port = true;
+  settings.max_payload_bytes = 200;
+  world().engine().SetSettings(settings);
+  Fill("a");
+  EXPECT_EQ(Pull("1"), "1");
+  Ack(1, "+TERM");
+  Wait(2);
+  EXPECT_TRUE(world().TakeSent("$DLQ.S.c.s.a").empty());
+  EXPECT_THAT(Row().error, HasSubstr("leaf links need it within max_payload of 200"));
+  settings.max_payload_bytes = 1000;
+  world().engine().SetSettings(settings);
+  Wait(3);
+  EXPECT_EQ(Stored("D"), 1U);
+}
+
+TEST_F(DeadLetterQueue, ADeathAfterAResetGetsACopyOfItsOwn) {
+  PutTarget();
+  Api("STREAM.DELETE.S");
+  PutStream("CREATE");
+  PutConsumer(On());
+  Fill("a");
+  for (size_t deaths = 1; deaths <= 2; ++deaths) {
+    EXPECT_EQ(Pull("1"), "1");
+    Ack(deaths, "+TERM");
+    Wait(1);
+    EXPECT_EQ(Stored("D"), deaths);
+    Api("CONSUMER.RESET.S.c", R"({"seq":1})");
+    Restart();
+  }
+}
+
 TEST_F(DeadLetterQueue, ACrashAtAnyPointLeavesExactlyOneCopy) {
   PutTarget();
   PutConsumer(On());

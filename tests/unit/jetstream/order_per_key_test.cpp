@@ -158,6 +158,17 @@ TEST_F(OrderPerKey, NoDeliveryIsForgottenByAPowerCut) {
   EXPECT_EQ(Answer(3), "3");
 }
 
+TEST_F(OrderPerKey, AKillBetweenARemovalAndItsAckLosesNoHeldMessage) {
+  Begin("aaab", "", R"(,"retention":"workqueue")");
+  EXPECT_EQ(Pull("2"), "14");
+  Ack(2);
+  EXPECT_EQ(Answer(1), "");
+  Fill("c");  // stores the removal, and not the consumer
+  Restart();
+  EXPECT_EQ(Stored(), 3U);
+  EXPECT_EQ(Pull(), "25");
+}
+
 TEST_F(OrderPerKey, AChangeOfALargeStateWritesOnlyTheChange) {
   Begin("");
   for (int i = 0; i < 20'000; ++i) world().Publish("s.a", "x");

@@ -32,7 +32,8 @@ class QueueModel {
     for (int i = 0; i < kWorkers; ++i) Pull();
     for (int i = 0; i < kFaults; ++i) {
       for (int left = 25; left > 0; --left) Publish();
-      world_.Pass(Below(300));
+      // Right after a publish, the stream is stored further than its consumer.
+      world_.Pass(Below(2) == 0 ? 0 : Below(300));
       Disturb();
       world_.Pass(Below(2000));
       world_.Reconnect(Below(500));
