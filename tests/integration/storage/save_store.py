@@ -89,6 +89,7 @@ class Kind:
     chunk_bytes: int = 0  # of an object store, if there is one
     compression: str = "none"  # of the same
     replicas: int = 1
+    queues: bool = False  # held and dying messages, from 0.2.0 on
 
 
 KINDS = {
@@ -102,6 +103,8 @@ KINDS = {
     "aes": Kind(KEY + ", cipher: aes, shards: 2", backlog=True),
     "cluster": Kind(replicas=3),
     "cluster-encrypted": Kind(KEY, endings=("killed",), replicas=3),
+    "queues": Kind(queues=True),
+    "cluster-queues": Kind(endings=("killed",), replicas=3, queues=True),
 }
 
 
@@ -180,6 +183,20 @@ def write_streams(client, kind):
         client.add_consumer("BACKLOG", "slow", ack_wait=CENTURY)
         for i in range(BACKLOG + 1):
             client.put("BACKLOG.a", str(i))
+    if kind.queues:
+        write_queue(client)
+
+
+def write_queue(client):
+    """Message 1 is with a worker and 3 is dying, each with a held one behind it. The next delivery is 6."""
+    client.add_stream("KEYS", retention="workqueue")
+    client.add_consumer("KEYS", "ordered", ack_wait=CENTURY,
+                        metadata={"martlet.order_by": "subject", "martlet.dead_letter": "term"})
+    for key in "aabbcc":
+        client.put("KEYS." + key, key)
+    _, dying, done = (client.pull("KEYS", "ordered") for _ in range(3))
+    client.request(dying.reply, "+TERM no stock")
+    client.request(done.reply, "+ACK")
 
 
 def write_object(client, kind):
