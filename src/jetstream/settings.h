@@ -37,7 +37,6 @@ struct Settings {
   int64_t max_payload_bytes = 1 << 20;
   int64_t max_pending_bytes = int64_t{64} << 20;
   bool has_uplinks = false;  // to a hub
-  bool has_leaf_port = false;
   size_t block_bytes = store::BlockFiles::kBlockBytes;
   size_t journal_file_bytes = store::Journal::kFileBytes;
   size_t cache_bytes = size_t{64} << 20;  // for the messages of all streams in files

@@ -53,8 +53,7 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
                                   .system_account_name = server.options.system_account,
                                   .max_payload_bytes = server.options.max_payload_bytes,
                                   .max_pending_bytes = server.options.max_pending_bytes,
-                                  .has_uplinks = !server.options.leafnodes.remotes.empty(),
-                                  .has_leaf_port = server.options.leafnodes.port != 0};
+                                  .has_uplinks = !server.options.leafnodes.remotes.empty()};
   if (!settings.system_account_name.empty()) {
     settings.system_account = context.accounts.NumberOf(settings.system_account_name);
   }

@@ -52,6 +52,7 @@ std::vector<redrive::Answer> RedriveApi::AskAll(const std::vector<redrive::Reque
     const uint64_t now_ns = base::MonotonicNanoseconds();
     if (open < before) progress_ns = now_ns;
     const std::chrono::nanoseconds silence(now_ns - progress_ns);
+    if (!std::ranges::all_of(requests, &redrive::Request::is_repeatable)) break;
     if (open == 0 || silence >= (IsInterrupted() ? flags_.timeout : wait_)) break;
     // Large answers can make a server drop this client as slow.
     if (session_ == nullptr) window = std::max<size_t>(window / 4, 1);

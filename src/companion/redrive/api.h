@@ -11,14 +11,15 @@ namespace martlet::redrive {
 struct Request {
   std::string subject;
   std::string body = {};
-  std::string headers = {};  // a whole block, or empty
+  std::string headers = {};   // a whole block, or empty
+  bool is_repeatable = true;  // false: after a wait it could mean something else
 };
 
 class Api {
  public:
   /// Sends the requests in order without waiting for each, and returns their answers in that order.
-  /// Those without an answer are repeated, for a limited time, while servers or leaders are away.
-  /// A subject that the user may not publish to gives kPermissionDenied.
+  /// Those without an answer are repeated if all may be, for a limited time, while servers or
+  /// leaders are away. A subject that the user may not publish to gives kPermissionDenied.
   virtual std::vector<Answer> AskAll(const std::vector<Request>& requests) = 0;
   /// Whether the user has asked to stop. AskAll() still works then, but waits less.
   virtual bool IsInterrupted() = 0;

@@ -42,6 +42,11 @@ void Origin::Update(const Answer& info) {
   const client::Members& stream = info.body;
   subjects_ = stream.List("config.subjects");
   transformed_ = TransformedBy(stream);
+  wanted_.reset();
+  if (stream.Text("config.retention") == "interest") {
+    wanted_.emplace();
+    next_consumer_ = 0;
+  }
   messages_.max = stream.Number("config.max_msgs");
   bytes_.max = stream.Number("config.max_bytes");
   // Such a stream is always at its limit, and is meant to drop its history. It must only not drop
@@ -49,6 +54,27 @@ void Origin::Update(const Answer& info) {
   if (stream.Text("config.retention") == "limits" && stream.Text("config.discard") == "old") return;
   messages_.used = std::max<int64_t>(stream.Number("state.messages"), 0);
   bytes_.used = std::max<int64_t>(stream.Number("state.bytes"), 0);
+}
+
+void Origin::AddConsumers(const Answer& page) {
+  constexpr int64_t kConsumersMax = 1'000'000;
+  if (!page.status.ok()) {
+    obstacle_ =
+        Because("has consumers that cannot be listed: " + std::string(page.status.message()));
+    return;
+  }
+  const std::vector<std::string> consumers = page.body.List("consumers");
+  for (const std::string& text : consumers) {
+    const absl::StatusOr<client::Members> consumer = client::Members::Read(text);
+    if (!consumer.ok() || !consumer->Has("config.ack_policy")) continue;
+    std::vector<std::string> filters = consumer->List("config.filter_subjects");
+    const std::string_view one = consumer->Text("config.filter_subject");
+    if (filters.empty()) filters.emplace_back(one.empty() ? ">" : one);
+    wanted_->insert(wanted_->end(), filters.begin(), filters.end());
+  }
+  *next_consumer_ += std::ssize(consumers);
+  if (consumers.empty() || *next_consumer_ >= std::min(page.body.Number("total"), kConsumersMax))
+    next_consumer_.reset();
 }
 
 absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
@@ -59,6 +85,8 @@ absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
   if (std::ranges::none_of(subjects_, matches)) return Because("does not listen on the subject");
   // The copy has the subject as it was stored, and the one that was published is not known.
   if (matches(transformed_)) return Because("would transform the subject again");
+  if (wanted_ && std::ranges::none_of(*wanted_, matches))
+    return Because("has interest retention and no consumer for the subject");
   const auto bytes = static_cast<int64_t>(kRecordBytes + letter.subject.size() +
                                           letter.headers.size() + body_bytes);
   if (bytes_.max > 0 && bytes > bytes_.max) return Because("is smaller than the message");

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +24,12 @@ class Origin {
 
   /// Takes an answer to STREAM.INFO. REQUIRES: it reflects all messages that were admitted before.
   void Update(const Answer& info);
+  /// An interest stream acknowledges a message that no consumer wants, and drops it. So after
+  /// Update() it needs the pages of CONSUMER.LIST, for as long as this returns an offset.
+  std::optional<int64_t> wanted_consumers() const {
+    return obstacle_.ok() ? next_consumer_ : std::nullopt;
+  }
+  void AddConsumers(const Answer& page);
   /// Counts the message against the stream's limits, or returns why it must not be published.
   absl::Status Admit(const DeadLetter& letter, size_t body_bytes);
 
@@ -42,6 +49,8 @@ class Origin {
   absl::Status obstacle_;
   std::vector<std::string> subjects_;
   std::string transformed_;  // the filter of subjects that it changes; empty: none
+  std::optional<std::vector<std::string>> wanted_;  // filters, with interest retention
+  std::optional<int64_t> next_consumer_;
   Limit messages_;
   Limit bytes_;
 };

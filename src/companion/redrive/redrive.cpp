@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -33,22 +34,27 @@ class Run {
   absl::StatusOr<Outcome> ToEnd();
 
  private:
-  std::string Subject(const char* verb, const std::string& stream) const;
+  std::string Subject(const char* verb, const std::string& stream,
+                      const char* kind = "STREAM") const;
+  absl::Status CheckSameHolder();
+  void ListConsumers(const std::string& stream, Origin& origin);
   absl::Status CheckHolder(const Answer& info);
   absl::Status Handle(std::vector<Copy> copies);
   void Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters);
   absl::Status Send(const std::vector<Admitted>& admitted, const std::vector<Request>& messages);
-  absl::Status Delete(const std::vector<uint64_t>& sequences);
+  absl::Status Delete(std::vector<uint64_t> sequences);
+  absl::Status DeleteOnce(std::vector<uint64_t>& sequences);
 
   Api& api_;
   const Options& options_;
+  std::string holder_created_;
   std::map<std::string, Origin> origins_;
   Tally tally_;
 };
 
-std::string Run::Subject(const char* verb, const std::string& stream) const {
-  return absl::StrCat("$JS.", options_.domain, options_.domain.empty() ? "" : ".", "API.STREAM.",
-                      verb, ".", stream);
+std::string Run::Subject(const char* verb, const std::string& stream, const char* kind) const {
+  return absl::StrCat("$JS.", options_.domain, options_.domain.empty() ? "" : ".", "API.", kind,
+                      ".", verb, ".", stream);
 }
 
 absl::StatusOr<Outcome> Run::ToEnd() {
@@ -57,6 +63,7 @@ absl::StatusOr<Outcome> Run::ToEnd() {
     if (api_.IsInterrupted()) return Outcome::kInterrupted;
     return Within("stream " + options_.stream, usable);
   }
+  holder_created_ = info.body.Text("created");
   const auto first = static_cast<uint64_t>(info.body.Number("state.first_seq"));
   // Messages that die again get later sequences, and must not keep this run going.
   const auto last = static_cast<uint64_t>(std::max<int64_t>(info.body.Number("state.last_seq"), 0));
@@ -99,6 +106,13 @@ absl::Status Run::CheckHolder(const Answer& info) {
   const Answer probe = api_.AskAll({{Subject("MSG.DELETE", options_.stream)}}).front();
   if (probe.status.ok() || probe.error != 0) return absl::OkStatus();
   return Within("cannot delete from it, so nothing is sent", probe.status);
+}
+
+// In another stream of that name, the same sequences are other messages.
+absl::Status Run::CheckSameHolder() {
+  const Answer info = api_.AskAll({{Subject("INFO", options_.stream)}}).front();
+  if (!info.status.ok() || info.body.Text("created") == holder_created_) return info.status;
+  return absl::FailedPreconditionError("the stream was deleted and created again");
 }
 
 absl::Status Run::Handle(std::vector<Copy> copies) {
@@ -145,7 +159,19 @@ void Run::Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters) {
   requests.reserve(names.size());
   for (const std::string& name : names) requests.push_back({Subject("INFO", name)});
   auto name = names.begin();
-  for (const Answer& info : api_.AskAll(requests)) origins_.at(*name++).Update(info);
+  for (const Answer& info : api_.AskAll(requests)) {
+    Origin& origin = origins_.at(*name);
+    origin.Update(info);
+    ListConsumers(*name++, origin);
+  }
+}
+
+void Run::ListConsumers(const std::string& stream, Origin& origin) {
+  while (const std::optional<int64_t> offset = origin.wanted_consumers()) {
+    origin.AddConsumers(api_.AskAll({{Subject("LIST", stream, "CONSUMER"),
+                                      absl::StrCat(R"({"offset":)", *offset, "}")}})
+                            .front());
+  }
 }
 
 absl::Status Run::Send(const std::vector<Admitted>& admitted,
@@ -173,27 +199,47 @@ absl::Status Run::Send(const std::vector<Admitted>& admitted,
       stored.push_back(sequence);
     }
   }
-  absl::Status status = Delete(stored);
+  absl::Status status = Delete(std::move(stored));
   status.Update(unanswered);
   return status;
 }
 
-absl::Status Run::Delete(const std::vector<uint64_t>& sequences) {
+// Only the check waits for servers that are away, so that each delete follows one at once.
+absl::Status Run::Delete(std::vector<uint64_t> sequences) {
+  constexpr int kFruitlessMax = 5;
+  absl::Status status;
+  for (int fruitless = 0; !sequences.empty() && fruitless < kFruitlessMax;) {
+    const size_t before = sequences.size();
+    status = CheckSameHolder();
+    if (!status.ok()) break;
+    status = DeleteOnce(sequences);
+    if (!absl::IsUnavailable(status)) break;
+    fruitless = sequences.size() < before ? 0 : fruitless + 1;
+  }
+  if (sequences.empty()) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("#", sequences.front(), " was sent, but not deleted from ",
+                                         options_.stream, ": ", status.message()));
+}
+
+// Leaves those that are not deleted, and returns why the first is not.
+absl::Status Run::DeleteOnce(std::vector<uint64_t>& sequences) {
   std::vector<Request> requests;
   requests.reserve(sequences.size());
   // Overwriting the bytes on disk would cost much and hide nothing: the origin has them again.
   for (const uint64_t sequence : sequences) {
-    requests.push_back({Subject("MSG.DELETE", options_.stream),
-                        absl::StrCat(R"({"no_erase":true,"seq":)", sequence, "}")});
+    requests.push_back({.subject = Subject("MSG.DELETE", options_.stream),
+                        .body = absl::StrCat(R"({"no_erase":true,"seq":)", sequence, "}"),
+                        .is_repeatable = false});
   }
   absl::Status status;
-  auto sequence = sequences.begin();
+  const std::vector<uint64_t> asked = std::exchange(sequences, {});
+  auto sequence = asked.begin();
   for (const Answer& answer : api_.AskAll(requests)) {
     if (IsDeleted(answer)) {
       tally_.Deleted();
-    } else if (status.ok()) {
-      status = absl::AbortedError(absl::StrCat("#", *sequence, " was sent, but not deleted from ",
-                                               options_.stream, ": ", answer.status.message()));
+    } else {
+      status.Update(answer.status.ok() ? absl::UnknownError("no success") : answer.status);
+      sequences.push_back(*sequence);
     }
     ++sequence;
   }

@@ -110,14 +110,11 @@ void DeadLetters::Send(uint64_t sequence) {
     return Fail(sequence, "no stream listens on its subject, or that stream has no leader");
   const std::string headers = DeadLetterHeaders(death, message);
   const size_t bytes = headers.size() + message.body.size();
-  // The other end of a link would close it, now or whenever somebody there reads the copy.
-  const Settings& settings = context_.settings;
-  if (std::cmp_greater(bytes, settings.max_payload_bytes) &&
-      (settings.has_uplinks || settings.has_leaf_port ||
-       context_.host.LinkTo(stream.account_id(), subject) != 0)) {
+  // It would close a leaf link, now or whenever somebody behind one reads the copy.
+  if (const int64_t most = context_.settings.max_payload_bytes; std::cmp_greater(bytes, most)) {
     return Fail(sequence, "its copy has " + std::to_string(bytes) +
-                              " bytes, and leaf links need it within max_payload of " +
-                              std::to_string(settings.max_payload_bytes));
+                              " bytes with its headers; raise max_payload, which is " +
+                              std::to_string(most));
   }
   Unschedule(sequence, dying);
   dying.sent_bytes = bytes;

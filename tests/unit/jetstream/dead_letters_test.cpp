@@ -154,11 +154,10 @@ TEST_F(DeadLetterQueue, ACopyThatIsTooLargeHoldsUpNoOther) {
   EXPECT_EQ(Stored(), 0U);
 }
 
-TEST_F(DeadLetterQueue, WithLeafLinksNoCopyExceedsMaxPayload) {
+TEST_F(DeadLetterQueue, NoCopyExceedsMaxPayload) {
   PutTarget();
   PutConsumer(On());
   Settings settings = world().engine().settings();
-  settings.has_leaf_port = true;
   settings.max_payload_bytes = 200;
   world().engine().SetSettings(settings);
   Fill("a");
@@ -166,7 +165,7 @@ TEST_F(DeadLetterQueue, WithLeafLinksNoCopyExceedsMaxPayload) {
   Ack(1, "+TERM");
   Wait(2);
   EXPECT_TRUE(world().TakeSent("$DLQ.S.c.s.a").empty());
-  EXPECT_THAT(Row().error, HasSubstr("leaf links need it within max_payload of 200"));
+  EXPECT_THAT(Row().error, HasSubstr("raise max_payload, which is 200"));
   settings.max_payload_bytes = 1000;
   world().engine().SetSettings(settings);
   Wait(3);

@@ -40,7 +40,18 @@ TEST(Origin, SomeStreamsTakeNothing) {
 TEST(Origin, AnInterestStreamNeedsAConsumer) {
   const std::string interest = R"(,"retention":"interest")";
   EXPECT_EQ(VerdictOf(InfoOf(interest)), "stream S has interest retention and no consumer");
-  EXPECT_EQ(VerdictOf(InfoOf(interest, R"("consumer_count":1)")), "");
+  Origin origin("S");
+  origin.Update(InfoOf(interest, R"("consumer_count":1)"));
+  origin.AddConsumers(
+      {absl::OkStatus(), 0,
+       *client::Members::Read(
+           R"({"total":1,"consumers":[{"config":{"ack_policy":"all","filter_subject":"b"}}]})")});
+  EXPECT_EQ(Verdict(origin), "");
+  EXPECT_EQ(Verdict(origin, "a.1"),
+            "stream S has interest retention and no consumer for the subject");
+  origin.Update(InfoOf(interest, R"("consumer_count":1)"));
+  origin.AddConsumers({absl::PermissionDeniedError("denied")});
+  EXPECT_EQ(Verdict(origin), "stream S has consumers that cannot be listed: denied");
 }
 
 TEST(Origin, ASubjectIsNotTransformedTwice) {

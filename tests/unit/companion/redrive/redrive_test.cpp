@@ -50,7 +50,11 @@ class Redriving : public testing::Test, public Api {
   uint64_t last = 0;
   std::vector<int> published;  // the sequences of the copies
   std::function<Answer(int)> on_publish = &Ack;
+  std::function<void()> on_delete;
   absl::Status delete_status;
+  std::string created = "first";
+  std::string retention;
+  std::vector<std::string> filters;  // of the consumers, one on each page
   bool is_interrupted = false;
   size_t round_trips = 0;
   size_t reads = 0;
@@ -59,11 +63,22 @@ class Redriving : public testing::Test, public Api {
   Answer Ask(const Request& request) {
     if (request.subject == "a") return on_publish(published.emplace_back(std::stoi(request.body)));
     if (request.subject.starts_with("$JS.API.STREAM.INFO.")) {
-      return Json(absl::StrCat(R"({"config":{"subjects":["a"]},"state":{"last_seq":)", last, "}}"));
+      return Json(absl::StrCat(R"({"created":")", created, R"(","config":{"subjects":["a"])",
+                               retention, R"(},"state":{"consumer_count":2,"last_seq":)", last,
+                               "}}"));
+    }
+    if (request.subject == "$JS.API.CONSUMER.LIST.S") {
+      const auto offset =
+          static_cast<size_t>(client::Members::Read(request.body)->Number("offset"));
+      return Json(absl::StrCat(R"({"total":)", filters.size(),
+                               R"(,"consumers":[{"config":{"ack_policy":"all")", filters.at(offset),
+                               "}}]}"));
     }
     if (request.body.empty()) return {absl::FailedPreconditionError("bad request"), 10003};
     const auto sequence = static_cast<uint64_t>(client::Members::Read(request.body)->Number("seq"));
     if (request.subject == "$JS.API.STREAM.MSG.GET.DEAD") return Get(sequence);
+    EXPECT_FALSE(request.is_repeatable);
+    if (on_delete) on_delete();
     if (!delete_status.ok()) return {delete_status};
     copies.erase(sequence);
     return Json(R"({"success":true})");
@@ -135,6 +150,42 @@ TEST_F(Redriving, AFailedDeleteEndsTheRun) {
   delete_status = absl::PermissionDeniedError("denied");
   EXPECT_EQ(Go(1).status().message(), "#1 was sent, but not deleted from DEAD: denied");
   EXPECT_THAT(published, ElementsAre(1));
+}
+
+TEST_F(Redriving, AStreamThatIsCreatedAgainKeepsItsCopies) {
+  Add(3);
+  on_publish = [&](int sequence) {
+    created = "second";
+    return Ack(sequence);
+  };
+  EXPECT_EQ(Go(2).status().message(),
+            "#1 was sent, but not deleted from DEAD: the stream was deleted and created again");
+  EXPECT_EQ(copies.size(), 3U);
+}
+
+TEST_F(Redriving, ADeleteIsRepeatedOnlyInTheSameStream) {
+  Add(1);
+  int attempts = 0;
+  delete_status = absl::UnavailableError("no answer");
+  on_delete = [&] {
+    if (++attempts == 2) created = "second";
+  };
+  EXPECT_FALSE(Go().ok());
+  EXPECT_EQ(attempts, 2);
+}
+
+TEST_F(Redriving, AnInterestStreamNeedsAConsumerForTheSubject) {
+  retention = R"(,"retention":"interest")";
+  Add(1);
+  filters = {R"(,"filter_subject":"b")", R"(,"filter_subjects":["c","d"])"};
+  EXPECT_EQ(Go().value_or(Outcome::kComplete), Outcome::kWarnings);
+  EXPECT_TRUE(published.empty());
+  for (const char* const filter : {R"(,"filter_subjects":["c","*"])", ""}) {
+    filters.back() = filter;
+    EXPECT_EQ(Go().value_or(Outcome::kWarnings), Outcome::kComplete);
+    EXPECT_TRUE(copies.empty());
+    Add(1);
+  }
 }
 
 TEST_F(Redriving, AnInterruptLetsTheBatchFinish) {
