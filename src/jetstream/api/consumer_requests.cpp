@@ -318,13 +318,13 @@ void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {
   json::Writer& json = answer.json();
   const int64_t until =
       consumer == nullptr || body.until.empty() ? 0 : ParseTime(body.until).value_or(0);
-  if (consumer != nullptr) consumer->Pause(until == 0 ? "" : base::GoTime(until));
-  const bool paused = consumer != nullptr && consumer->paused();
+  if (consumer != nullptr) consumer->pause().Set(until == 0 ? "" : base::GoTime(until));
+  const bool paused = consumer != nullptr && consumer->pause().is_active();
   json.Member("paused", paused);
   json.Member("pause_until",
               std::string_view(until == 0 ? "0001-01-01T00:00:00Z" : base::GoTime(until)));
   if (paused) {
-    json.Member("pause_remaining", consumer->pause_until_ns() - request.context.now());
+    json.Member("pause_remaining", consumer->pause().until_ns() - request.context.now());
   }
 }
 

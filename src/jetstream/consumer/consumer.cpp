@@ -11,7 +11,6 @@
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
-#include "jetstream/rfc3339.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -45,7 +44,7 @@ Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
   acks_.Start(cursor_.next() - 1);
   Begin();
   checkpoint_.ChangeAll();
-  if (paused()) TellPause();
+  if (pause_.is_active()) pause_.Tell();
   shared_.Tell("CREATED", "consumer_action",
                [](json::Writer& json) { json.Member("action", "create"); });
 }
@@ -80,8 +79,6 @@ void Consumer::Begin() {
   stream_.account().catalog().Add(&Totals::consumers, 1);
   Subscribe();
   SetIdleLimit();
-  pause_until_ns_ = ParseTime(config_.pause_until).value_or(0);
-  if (paused()) context_.ArmAt(pause_timer_, pause_until_ns_);
   SetRate();
   if (config_.replay_policy == ReplayPolicy::kOriginal) {
     pace_.ReplayUpTo(stream_.log().state().last_sequence);
@@ -316,7 +313,8 @@ void Consumer::Deliver(size_t messages_max) {
   pace_timer_.Disarm();
   FollowPurges();
   for (size_t sent = 0;; ++sent) {
-    if (paused() || (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
+    if (pause_.is_active() ||
+        (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
       break;
     }
     if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();

@@ -15,6 +15,7 @@
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/consumer_cursor.h"
+#include "jetstream/consumer/consumer_pause.h"
 #include "jetstream/consumer/delivery_pace.h"
 #include "jetstream/consumer/pull_delivery.h"
 #include "jetstream/consumer/push_delivery.h"
@@ -82,11 +83,7 @@ class Consumer {
   void WriteBackup(json::Writer& json);
   /// With `any_policy` it continues with every message from there, whatever its deliver policy.
   std::optional<ApiError> Reset(uint64_t sequence, uint64_t& next, bool any_policy = false);
-  /// Empty: it continues.
-  void Pause(const std::string& until);
-  bool paused() { return pause_until_ns_ > context_.now(); }
-  int64_t pause_until_ns() const { return pause_until_ns_; }
-  void TellPause();
+  ConsumerPause& pause() { return pause_; }
   void Unpin(std::string_view group) { pull_.Unpin(group); }
   /// Sends a final status to the waiting clients.
   void Finish(std::string_view status, bool with_rest);
@@ -182,7 +179,6 @@ class Consumer {
   void SetIdleLimit();
   void ArmIdleTimer();
   void OnIdleTimer();
-  void OnPauseTimer();
 
   Stream& stream_;
   Context& context_;
@@ -197,6 +193,7 @@ class Consumer {
   ConsumerAcks acks_{shared_, cursor_, checkpoint_};
   PullDelivery pull_{shared_, cursor_, acks_.state()};
   PushDelivery push_{shared_, acks_.state()};
+  ConsumerPause pause_{shared_, checkpoint_, config_.pause_until};
   std::unique_ptr<QueueFeatures> queue_;
 
   DeliveryPace pace_;
@@ -206,11 +203,9 @@ class Consumer {
   WorkList<Consumer>::Entry changed_pulls_{*this};
   uint64_t purges_ = 0;  // of the stream, that it has followed
 
-  int64_t pause_until_ns_ = 0;
   int64_t idle_limit_ns_ = 0;  // 0: it stays
   Timer follower_timer_ = Timer::Bind<&Consumer::WantInterestCheck>(this);
   Timer idle_timer_ = Timer::Bind<&Consumer::OnIdleTimer>(this);
-  Timer pause_timer_ = Timer::Bind<&Consumer::OnPauseTimer>(this);
   // Ends the wait of a message for its time, or for the disk.
   Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 

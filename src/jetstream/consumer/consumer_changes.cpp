@@ -1,8 +1,7 @@
-// The requests that change a consumer: update, pause and reset.
+// The requests that change a consumer: update and reset.
 #include <string>
 #include <utility>
 
-#include "base/go_text.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
@@ -77,7 +76,7 @@ void Consumer::Update(ConsumerConfig config) {
   ListPush();
   checkpoint_.ChangeAll();
   acks_.OnUpdate();
-  if (paused()) TellPause();
+  if (pause_.is_active()) pause_.Tell();
   SetIdleLimit();
   if (new_rate) SetRate();
   pull_.OnUpdate();
@@ -97,32 +96,6 @@ void Consumer::Update(ConsumerConfig config) {
   ArmIdleTimer();
   if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + 100 * kMillisecondNs);
   WantDelivery();
-}
-
-void Consumer::Pause(const std::string& until) {
-  const int64_t before = pause_until_ns_;
-  pause_until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
-  config_.pause_until = paused() ? until : "";
-  checkpoint_.ChangeAll();
-  if (pause_until_ns_ == before) return;
-  paused() ? context_.ArmAt(pause_timer_, pause_until_ns_) : pause_timer_.Disarm();
-  TellPause();
-  WantDelivery();
-}
-
-void Consumer::OnPauseTimer() {
-  if (paused()) return context_.ArmAt(pause_timer_, pause_until_ns_);
-  TellPause();
-  WantDelivery();
-}
-
-void Consumer::TellPause() {
-  shared_.Tell("PAUSE", "consumer_pause", [&](json::Writer& json) {
-    json.Member("paused", paused());
-    json.Member("pause_until",
-                std::string_view(pause_until_ns_ == 0 ? "0001-01-01T00:00:00Z"
-                                                      : base::GoTime(pause_until_ns_)));
-  });
 }
 
 std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool any_policy) {

@@ -53,7 +53,7 @@ void Consumer::FillRow(ConsumerRow& row) const {
   row.ack_wait_ns = config_.ack_wait_ns;
   row.is_push = config_.is_push();
   row.is_bound = config_.is_push() && push_.bound();
-  row.is_paused = pause_until_ns_ > context_.now();
+  row.is_paused = pause_.is_active();
   if (queue_ != nullptr) queue_->FillRow(row);
 }
 
@@ -83,9 +83,9 @@ void Consumer::WriteInfo(json::Writer& json) {
   json.Member("num_pending", undelivered());
   context_.engine.registry->WriteGroup(context_, json, name_, config_.replicas);
   json.OptionalMember("push_bound", config_.is_push() && push_.bound());
-  if (paused()) {
+  if (pause_.is_active()) {
     json.Member("paused", true);
-    json.Member("pause_remaining", pause_until_ns_ - context_.now());
+    json.Member("pause_remaining", pause_.until_ns() - context_.now());
   }
   if (!config_.priority_groups.empty()) {
     json.Key("priority_groups");

@@ -1,0 +1,45 @@
+#include "jetstream/consumer/consumer_pause.h"
+
+#include <string_view>
+
+#include "base/go_text.h"
+#include "jetstream/rfc3339.h"
+
+namespace martlet::jetstream {
+
+ConsumerPause::ConsumerPause(ConsumerContext& consumer, ConsumerCheckpoint& checkpoint,
+                             std::string& until)
+    : consumer_(consumer),
+      context_(consumer.context()),
+      checkpoint_(checkpoint),
+      until_(until),
+      until_ns_(ParseTime(until).value_or(0)) {
+  if (is_active()) context_.ArmAt(timer_, until_ns_);
+}
+
+void ConsumerPause::Set(const std::string& until) {
+  const int64_t before = until_ns_;
+  until_ns_ = until.empty() ? 0 : ParseTime(until).value_or(0);
+  until_ = is_active() ? until : "";
+  checkpoint_.ChangeAll();
+  if (until_ns_ == before) return;
+  is_active() ? context_.ArmAt(timer_, until_ns_) : timer_.Disarm();
+  Tell();
+  consumer_.WantDelivery();
+}
+
+void ConsumerPause::OnTimer() {
+  if (is_active()) return context_.ArmAt(timer_, until_ns_);
+  Tell();
+  consumer_.WantDelivery();
+}
+
+void ConsumerPause::Tell() {
+  consumer_.Tell("PAUSE", "consumer_pause", [&](json::Writer& json) {
+    json.Member("paused", is_active());
+    json.Member("pause_until", std::string_view(until_ns_ == 0 ? "0001-01-01T00:00:00Z"
+                                                               : base::GoTime(until_ns_)));
+  });
+}
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,42 @@
+// The pause of a consumer.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "jetstream/consumer/consumer_checkpoint.h"
+#include "jetstream/consumer/consumer_context.h"
+#include "jetstream/context.h"
+
+namespace martlet::jetstream {
+
+/// Knows until when nothing is delivered, ends that time, and publishes the advisories.
+///
+/// Ownership:  its consumer's.
+/// Thread:     that of the engine.
+class ConsumerPause {
+ public:
+  /// `until` is the member of the configuration, which it keeps up to date.
+  ConsumerPause(ConsumerContext& consumer, ConsumerCheckpoint& checkpoint, std::string& until);
+
+  bool is_active() const { return until_ns_ > context_.now(); }
+  /// 0: there was none.
+  int64_t until_ns() const { return until_ns_; }
+
+  /// Empty: the consumer continues.
+  void Set(const std::string& until);
+  /// Publishes the advisory about its present state.
+  void Tell();
+
+ private:
+  void OnTimer();
+
+  ConsumerContext& consumer_;
+  Context& context_;
+  ConsumerCheckpoint& checkpoint_;
+  std::string& until_;
+  int64_t until_ns_;
+  Timer timer_ = Timer::Bind<&ConsumerPause::OnTimer>(this);
+};
+
+}  // namespace martlet::jetstream
