@@ -158,7 +158,7 @@ absl::Status Migration::Converge(Writers writers, std::vector<Check>& checks) {
     const uint64_t wait_ns = writers == Writers::kPaused && slowest->needs_new_copy()
                                  ? std::min(options_.wait_ns, 3 * kOneSecondNs)
                                  : options_.wait_ns;
-    const bool is_stuck = Now() - advanced_ns > wait_ns;
+    const bool is_stuck = !has_advanced && Now() - advanced_ns > wait_ns;
     if (is_stuck || Now() - saved_ns > kSaveEveryNs) {
       if (absl::Status saved = SaveProgress(checks); !saved.ok()) return saved;
       saved_ns = Now();

@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import os
+import re
 import subprocess
 import threading
 
@@ -303,12 +304,29 @@ def test_no_promotion_with_writers_or_an_open_link(sides):
         wait_for(lambda: both.migrate("--allow-open-link") and both.new.count("S"), "a copy")
         assert "the link carries ordinary messages" in both.migrate("--promote", status=1)
         output = both.migrate("--promote", "--allow-open-link", "--quiet", "20s", "--wait", "0s", status=1)
-        assert "nothing was promoted: stream S is in use on the source" in output
+        # Without a wait, a copy that lags while the disk holds up the writer too counts as standing still.
+        assert re.search("nothing was promoted: (stream S is in use on the source|1 stream made no progress)", output)
+    both.migrate("--allow-open-link")
+    both.old.add_consumer("S", "worker")
+    with both.running("--promote", "--allow-open-link", "--quiet", "1h", "--wait", "0s") as promotion:
+        wait_for(lambda: "error" not in both.new.try_api("CONSUMER.INFO.S.worker"), "the copy of the consumer")
+        both.old.put("S.a")
+        output = promotion.communicate(timeout=PATIENCE_SECONDS)[0]
+        assert promotion.returncode == 1 and "nothing was promoted: stream S is in use on the source" in output
     assert both.marker("S") == "mirroring"
     both.promote_and_compare("--allow-open-link")
     both.new.put("S.a")
     wait_for(lambda: both.old.count("S") == both.new.count("S"), "the publish on both sides")
     assert "the source was used after the promotion" in both.migrate(status=3)
+
+
+def test_a_round_that_advances_is_no_stall(sides):
+    both = sides()
+    both.old.make("S")
+    both.old.fill("S", 5)
+    both.migrate()
+    both.old.delete("S", 3)  # the first round removes it from the copy, and the second finds both equal
+    both.promote_and_compare("--wait", "0s")
 
 
 def test_it_resumes_after_kills(sides, full):
