@@ -39,7 +39,7 @@ void Parse(std::string_view text) {
     CHECK(sequence > std::exchange(last, sequence) && key != kNoKey);
   });
   const std::string reason = TerminatedReason(text);
-  const Death death = {"S", "c", 1, 1, reason};
+  const Death death = {"S", 1, "c", 1, 1, reason};
   const std::string headers = DeadLetterHeaders(death, {1, 1, "s.a", text, ""});
   CHECK(HeaderOf(headers, "Nats-Subject") == "s.a" && HeaderOf(headers, "Nats-Stream") == "S");
   CHECK(headers.find("\r\n\r\n") == headers.size() - 4);

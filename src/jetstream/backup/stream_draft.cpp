@@ -100,6 +100,12 @@ std::string StreamDraft::SetQueuePosition(ConsumerRecord record) {
   return {};
 }
 
+void StreamDraft::SetQueueEpochs(int64_t now_ns) {
+  for (ConsumerRecord& consumer : consumers_) {
+    if (consumer.queue) consumer.queue->epoch_ns = now_ns;
+  }
+}
+
 std::string StreamDraft::AddConsumer(std::string_view name, std::string_view meta,
                                      const std::string* position) {
   ForeignConsumer consumer;

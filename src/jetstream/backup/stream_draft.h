@@ -60,6 +60,8 @@ class StreamDraft {
                   const archive::ConsumerState& state);
   /// Gives the last consumer the position of a record with a QueueRecord, and returns as Add().
   std::string SetQueuePosition(ConsumerRecord record);
+  /// See QueueRecord::epoch_ns.
+  void SetQueueEpochs(int64_t now_ns);
   /// Add() for the files of nats-server: `meta.inf`, and `o.dat` if it is there. Call it after
   /// the last message. It also returns a text for a consumer that was added without its position.
   std::string AddConsumer(std::string_view name, std::string_view meta,

@@ -174,6 +174,7 @@ Task::Progress StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   if (!error) {
     account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
     tier_share_.Withdraw();
+    draft_.SetQueueEpochs(context_.now());
     const int64_t created = reader_.created_ns();
     error = account_.Adopt(context_, draft_, created == 0 ? context_.now() : created, stream);
     if (!error) AdoptSourcePositions(account_, *stream);

@@ -36,7 +36,7 @@ std::string Consumer::SetFeatures(const QueueSettings& settings) {
   FollowPurges();
   const bool is_first = queue_ == nullptr;
   if (is_first)
-    queue_ = std::make_unique<QueueFeatures>(shared_, cursor_, acks_, checkpoint_, created_ns_);
+    queue_ = std::make_unique<QueueFeatures>(shared_, cursor_, acks_, checkpoint_, context_.now());
   std::string wrong = queue_->Configure(settings);
   if (wrong.empty()) {
     checkpoint_.ChangeAll();

@@ -17,11 +17,11 @@ namespace {
 bool IsLeftOutOfCopy(std::string_view line) {
   static constexpr std::array<std::string_view, 4> kPrefixes = {"nats-expected-", "nats-batch-",
                                                                 "nats-schedule", "nats-trace-"};
-  static constexpr std::array<std::string_view, 15> kNames = {
+  static constexpr std::array<std::string_view, 16> kNames = {
       "nats-rollup",    "nats-ttl",           "nats-incr",       "nats-required-api-level",
       "nats-msg-id",    "nats-stream",        "nats-subject",    "nats-stream-source",
       "nats-sequence",  "nats-last-sequence", "nats-time-stamp", "martlet-consumer",
-      "martlet-msg-id", "martlet-deliveries", "martlet-reason"};
+      "martlet-msg-id", "martlet-deliveries", "martlet-reason",  "martlet-stream-created"};
   const std::string_view name = base::Trim(line.substr(0, line.find(':')));
   const auto begins = [&](std::string_view prefix) {
     return base::EqualNoCase(name.substr(0, prefix.size()), prefix);
@@ -98,6 +98,7 @@ std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& me
   AddHeader(headers, "Nats-Subject", message.subject);
   AddHeader(headers, "Nats-Sequence", message.sequence);
   AddHeader(headers, "Nats-Time-Stamp", base::GoTime(message.time_ns));
+  AddHeader(headers, "Martlet-Stream-Created", base::GoTime(death.stream_created_ns));
   AddHeader(headers, "Martlet-Consumer", death.consumer);
   AddHeader(headers, "Martlet-Deliveries", death.deliveries);
   AddHeader(headers, "Martlet-Reason", death.reason);
@@ -105,7 +106,8 @@ std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& me
     AddHeader(headers, "Martlet-Msg-Id", id);
   AddHeader(headers, "Nats-Msg-Id",
             std::string(death.stream) + "." + std::string(death.consumer) + "." +
-                std::to_string(death.epoch_ns) + "." + std::to_string(message.sequence));
+                std::to_string(death.epoch_ns) + "." + std::to_string(message.time_ns) + "." +
+                std::to_string(message.sequence));
   return headers;
 }
 

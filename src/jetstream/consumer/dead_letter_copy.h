@@ -18,6 +18,7 @@ inline constexpr std::string_view kExhaustedReason = "max_deliver";
 /// Who has given a message up, and why.
 struct Death {
   std::string_view stream;
+  int64_t stream_created_ns = 0;
   std::string_view consumer;
   int64_t epoch_ns = 0;  // see QueueRecord
   uint64_t deliveries = 0;
@@ -30,7 +31,8 @@ std::string TerminatedReason(std::string_view text);
 std::string Excerpt(std::string_view text, size_t bytes_max);
 
 std::string DeadLetterSubject(const Death& death, std::string_view subject);
-/// Within an epoch of a consumer, a message always gets the same `Nats-Msg-Id`.
+/// Within an epoch of a consumer, a message always gets the same `Nats-Msg-Id`. That includes the
+/// message's time, because a store that has lost its tail uses sequences again.
 std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& message);
 
 /// Returns an empty text for a stream's ack, and the description of a stream's error. Nothing: it

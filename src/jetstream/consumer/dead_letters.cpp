@@ -102,8 +102,12 @@ void DeadLetters::Send(uint64_t sequence) {
     return;
   }
   Dying& dying = dying_.at(sequence);
-  const Death death = {stream.name(), consumer_.name(), epoch_ns_,
-                       acks_.state().Redeliveries(sequence) + 1, dying.reason};
+  const Death death = {stream.name(),
+                       stream.created_ns(),
+                       consumer_.name(),
+                       epoch_ns_,
+                       acks_.state().Redeliveries(sequence) + 1,
+                       dying.reason};
   const std::string subject = DeadLetterSubject(death, message.subject);
   context_.steps += StepsFor(message.body.size());
   if (!context_.host.IsWanted(stream.account_id(), subject, Audience::kAnybodyOrStream, {}))

@@ -40,8 +40,8 @@ struct QueueRecord {
   std::string keys;             // see key_list.h; a message is held unless pending or leased
   std::vector<int64_t> leases;  // for each: its sequence, its deliveries, and the time of the end
   std::vector<DyingRecord> dying;
-  /// Its creation or last reset; not in a change. It is in the ids of the copies, so that a message
-  /// which dies again after a reset is not taken for a duplicate.
+  /// When the features were first set, or the last reset or restore; not in a change. It is in the
+  /// ids of the copies, so that a message which dies again then is not taken for a duplicate.
   int64_t epoch_ns = 0;
 
   template <class F, class Self>

@@ -143,16 +143,18 @@ TEST(KeyRule, TakesTheSubjectSomeTokensOrAHeader) {
 
 TEST(DeadLetterCopy, APublisherCannotForgeItsHeaders) {
   const std::string headers = DeadLetterHeaders(
-      {"S", "c", 5, 2, "term"},
+      {"S", 1'000'000'000, "c", 5, 2, "term"},
       {9, 0, "s.a",
        "NATS/1.0\r\nNats-Subject: x\r\nA: 1\nnats-stream : y\r\nMartlet-Msg-Id: z\r\n"
+       "Martlet-Stream-Created: w\r\n"
        "Nats-Trace-Dest: t\r\nNats-Expected-Stream: S\r\nNats-Schedule-Target: u\r\nA: 2",
        ""});
   EXPECT_EQ(
       headers,
       "NATS/1.0\r\nA: 1\r\nA: 2\r\nNats-Stream: S\r\nNats-Subject: s.a\r\nNats-Sequence: 9\r\n"
-      "Nats-Time-Stamp: 1970-01-01T00:00:00Z\r\nMartlet-Consumer: c\r\n"
-      "Martlet-Deliveries: 2\r\nMartlet-Reason: term\r\nNats-Msg-Id: S.c.5.9\r\n\r\n");
+      "Nats-Time-Stamp: 1970-01-01T00:00:00Z\r\nMartlet-Stream-Created: 1970-01-01T00:00:01Z\r\n"
+      "Martlet-Consumer: c\r\n"
+      "Martlet-Deliveries: 2\r\nMartlet-Reason: term\r\nNats-Msg-Id: S.c.5.0.9\r\n\r\n");
 }
 
 TEST(DeadLetterCopy, AReasonIsOneShortLineOfText) {
