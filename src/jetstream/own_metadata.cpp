@@ -12,6 +12,11 @@ constexpr size_t kQuotedBytesMax = 128;
 
 }  // namespace
 
+const char* ActiveKeyFor(std::string_view client) {
+  // Quotes within other members are escaped, so only the member itself has this text.
+  return client.find(R"("lang":"java")") == client.npos ? kActiveKey : kActiveKeyForJava;
+}
+
 std::string CheckOwnKeys(const Metadata& metadata, std::initializer_list<std::string_view> known,
                          const Metadata* stored) {
   constexpr const char* kPrefix = "martlet.";

@@ -3,8 +3,10 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "jetstream/advisory.h"
 #include "jetstream/api/api.h"
 #include "jetstream/headers.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/sources/origin_messages.h"
 
@@ -289,7 +291,8 @@ void ListConsumers(const ApiRequest& request, ApiAnswer& answer) {
 
 void ConsumerInfo(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
-  if (Consumer* const consumer = ConsumerOf(request, answer)) consumer->WriteInfo(answer.json());
+  if (Consumer* const consumer = ConsumerOf(request, answer))
+    consumer->WriteInfo(answer.json(), ActiveKeyFor(ClientOf(request.message)));
 }
 
 void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {

@@ -20,6 +20,7 @@
 #include "jetstream/consumer/pull_delivery.h"
 #include "jetstream/consumer/push_delivery.h"
 #include "jetstream/context.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/stream/stream_files.h"
 #include "json/writer.h"
 #include "store/checkpoint.h"
@@ -77,7 +78,7 @@ class Consumer {
   /// Before the Update() that brings those keys. Returns why not, or an empty text.
   std::string SetFeatures(const QueueSettings& settings);
   /// The members of an answer about this consumer, behind the type.
-  void WriteInfo(json::Writer& json);
+  void WriteInfo(json::Writer& json, const char* active_key = kActiveKey);
   void FillRow(ConsumerRow& row) const;
   /// The object that a backup has for it.
   void WriteBackup(json::Writer& json);

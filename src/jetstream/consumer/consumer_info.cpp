@@ -57,7 +57,7 @@ void Consumer::FillRow(ConsumerRow& row) const {
   if (queue_ != nullptr) queue_->FillRow(row);
 }
 
-void Consumer::WriteInfo(json::Writer& json) {
+void Consumer::WriteInfo(json::Writer& json, const char* active_key) {
   if (!context_.is_suspended()) {
     FollowPurges();
     if (!config_.is_push()) pull_.CheckRequests(false);
@@ -68,7 +68,7 @@ void Consumer::WriteInfo(json::Writer& json) {
   shown.metadata = ShownMetadata(std::move(shown.metadata));
   shown.metadata.erase(kActiveKey);
   if (std::string active = queue_ != nullptr ? queue_->Active() : ""; !active.empty())
-    shown.metadata[kActiveKey] = std::move(active);
+    shown.metadata[active_key] = std::move(active);
   if (!shown.durable.empty()) shown.name = shown.durable;
   json.Member("stream_name", std::string_view(stream_.name()));
   json.Member("name", std::string_view(name_));

@@ -26,6 +26,7 @@ ApiError SecondUnfiltered() {
 // `known` may be null.
 ApiError ReadFeatures(const Consumer* known, ConsumerConfig& config, QueueSettings& features) {
   config.metadata.erase(kActiveKey);
+  config.metadata.erase(kActiveKeyForJava);
   std::string wrong = CheckOwnKeys(config.metadata, {kOrderByKey, kOrderWindowKey, kDeadLetterKey},
                                    known != nullptr ? &known->config().metadata : nullptr);
   if (wrong.empty()) wrong = ReadQueueSettings(config, features);

@@ -10,15 +10,19 @@
 namespace martlet::session {
 
 /// The server that performs a request may be another one, so the client travels with it, while
-/// somebody listens to the advisories. Nothing: the message stays as it is.
+/// somebody listens to the advisories or the answer depends on it. Nothing: the message stays as it
+/// is.
 inline std::optional<OwnedMessage> WithAuditHeader(const Message& message, ClientSession& client) {
   const std::string_view subject = message.subject;
   if (!subject.starts_with("$JS.API.") || subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") ||
       subject.starts_with("$JS.API.DIRECT.GET.")) {
     return std::nullopt;
   }
+  // See jetstream::ActiveKeyFor().
+  const bool shapes_answer =
+      client.identity().words().lang == "java" && subject.starts_with("$JS.API.CONSUMER.INFO.");
   // A client must not name another one.
-  if (message.header_bytes == 0 &&
+  if (message.header_bytes == 0 && !shapes_answer &&
       client.context().cache.Match(message.account, "$JS.EVENT.ADVISORY.API").empty()) {
     return std::nullopt;
   }

@@ -67,8 +67,8 @@ def persist(attempt):
 class RoamingClient:
     """For one thread. It uses the first of `members` that runs; the password of a user is its name."""
 
-    def __init__(self, members, user="app", prefix="$JS.API."):
-        self.members, self.user, self.prefix = members, user, prefix
+    def __init__(self, members, user="app", prefix="$JS.API.", lang=""):
+        self.members, self.user, self.prefix, self.lang = members, user, prefix, lang
         self.connection = None
         self.inbox = "_INBOX." + uuid.uuid4().hex
         self.numbers = itertools.count(1)
@@ -97,6 +97,8 @@ class RoamingClient:
         self.connection.read_info()
         self.connection.sock = self._secure(self.connection.sock)
         options = {"verbose": False, "headers": True, "no_responders": True, "user": self.user, "pass": self.user}
+        if self.lang:
+            options["lang"] = self.lang
         lines = [f"CONNECT {json.dumps(options)}"] + [f"SUB {subject} {sid}" for sid, subject in self.subjects.items()]
         self.connection.send("".join(line + "\r\n" for line in lines).encode())
 

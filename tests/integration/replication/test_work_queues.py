@@ -1,4 +1,5 @@
 """Order per key and dead letters on real servers: leader changes, kills, upgrades, backups and permissions."""
+import base64
 import collections
 
 import pytest
@@ -6,6 +7,7 @@ import pytest
 from backups import back_up, restore
 from harness import expect_delivery, wait_for
 from replicated import accounts
+from roaming_client import HOUR_NS, RoamingClient
 
 FEATURES = {"martlet.order_by": "subject", "martlet.dead_letter": "max_deliver,term"}
 
@@ -65,6 +67,27 @@ def test_they_are_part_of_a_backup(three):
     finish(three.app, first)
 
 
+def test_deaths_after_a_restore_are_no_duplicates(three):
+    app = three.app
+    app.add_stream("DEAD", subjects=["$DLQ.>"], duplicate_window=HOUR_NS)
+    app.add_stream("S", retention="workqueue")
+    app.add_consumer("S", "c", metadata=FEATURES)
+    app.put("S.a", "same")
+    created = app.info("S")["created"]
+    backup, chunks = back_up(app, "S")
+    for body in "old", "new":
+        app.put("S.a", body)
+        for _ in range(2):
+            app.request(app.pull("S", "c", 1)[0].reply, "+TERM")
+        app.wait_for_count("S", 0)
+        app.change("STREAM.DELETE.S")
+        assert "error" not in restore(app, backup, chunks)
+        three.step_down("S")
+    assert list(app.messages("DEAD").values()) == [b"same", b"old", b"same", b"new"]
+    headers = base64.b64decode(app.api("STREAM.MSG.GET.DEAD", seq=1)["message"]["hdrs"]).decode()
+    assert f"Martlet-Stream-Created: {created}\r\n" in headers
+
+
 @pytest.mark.parametrize("storage", ["file", "memory"])
 def test_they_outlive_upgrades_in_place(new_cluster, storage):
     cluster = new_cluster(own_binary=True)
@@ -75,6 +98,18 @@ def test_they_outlive_upgrades_in_place(new_cluster, storage):
         assert done.returncode == 0, done.stdout + done.stderr
         cluster.wait_until_healthy()
     finish(cluster.app, first)
+
+
+def test_java_gets_the_active_features_under_a_key_that_it_does_not_compare(three):
+    three.app.add_stream("S")
+    three.app.add_consumer("S", "c", metadata=FEATURES)
+    for member in three.members:
+        java = RoamingClient([member], lang="java")
+        shown = java.consumer("S", "c")["config"]["metadata"]
+        assert shown["_nats.martlet.active"] == "order_by,dead_letter"
+        assert {key: value for key, value in shown.items() if not key.startswith("_nats.")} == FEATURES
+    java.add_consumer("S", "c", metadata=shown)
+    assert "_nats.martlet.active" not in three.app.consumer("S", "c")["config"]["metadata"]
 
 
 def test_a_worker_can_write_only_to_the_dead_letters_of_its_consumer(new_cluster):

@@ -5,6 +5,7 @@ import io.nats.client.api.*;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Map;
 
 public class Streams {
   static final Duration WAIT = Duration.ofSeconds(30);
@@ -13,6 +14,7 @@ public class Streams {
     // Requests to JetStream take their timeout from the connection's.
     try (Connection nc = Nats.connect(Options.builder().server(args[0]).connectionTimeout(WAIT).build())) {
       useStream(nc);
+      subscribeTwoWorkers(nc);
       useBuckets(nc);
     }
   }
@@ -42,6 +44,15 @@ public class Streams {
     System.out.print("ordered");
     for (int i = 0; i < 3; i++) System.out.print(" " + new String(ordered.next(WAIT).getData()));
     System.out.println();
+  }
+
+  // The second call throws if the server shows metadata that the options lack.
+  static void subscribeTwoWorkers(Connection nc) throws Exception {
+    ConsumerConfiguration config =
+        ConsumerConfiguration.builder().durable("keyed").metadata(Map.of("martlet.order_by", "subject")).build();
+    for (int i = 0; i < 2; i++) {
+      nc.jetStream().subscribe("s.a", PullSubscribeOptions.builder().configuration(config).build());
+    }
   }
 
   static void useBuckets(Connection nc) throws Exception {
