@@ -98,7 +98,7 @@ class SystemConnection final : public rollout::Api {
 absl::StatusOr<int> RunClusterUpgrade(rollout::RolloutOptions options,
                                       const ConnectionFlags& flags) {
   options.timeout = flags.timeout;
-  options.print = [](const std::string& line) { Print(report::Printable(line) + "\n"); };
+  options.print = PrintStep;
   options.progress = [](const std::string& line) { Log(report::Printable(line)); };
   SystemConnection connection(flags);
   absl::Status status = connection.Connect();

@@ -47,6 +47,31 @@ IoBackend ConnectionFlags::backend() const {
   return IoBackend::kAuto;
 }
 
+CLI::Option* AddSourceFlags(CLI::App& command, ConnectionFlags& source, const std::string& help) {
+  CLI::Option* const from = command.add_option("--from", source.servers, help)->type_name("URL");
+  const auto file = [&](const std::string& name, std::string& value) {
+    command.add_option("--from-" + name, value, "As --" + name + ", for the source")
+        ->type_name("FILE")
+        ->needs(from);
+  };
+  file("creds", source.creds);
+  file("nkey", source.nkey);
+  file("tlscert", source.tls_cert);
+  file("tlskey", source.tls_key);
+  file("tlsca", source.tls_ca);
+  command.add_flag("--from-tlsfirst", source.tls_first, "As --tlsfirst, for the source")
+      ->needs(from);
+  return from;
+}
+
+ConnectionFlags CompleteSource(ConnectionFlags source, const ConnectionFlags& main) {
+  source.name = main.name;
+  source.inbox_prefix = main.inbox_prefix;
+  source.timeout = main.timeout;
+  source.io_backend = main.io_backend;
+  return source;
+}
+
 CLI::Option* AddDuration(CLI::App& app, const std::string& names, std::chrono::nanoseconds& value,
                          const std::string& help) {
   const auto read = [&value](std::string& text) -> std::string {

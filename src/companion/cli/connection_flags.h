@@ -44,6 +44,12 @@ struct ConnectionFlags {
 /// parsing is done.
 void AddConnectionFlags(CLI::App& app, ConnectionFlags& flags);
 
+/// Adds --from and its credentials, for a command with a second connection, and returns --from.
+/// `source` is borrowed until the parsing is done.
+CLI::Option* AddSourceFlags(CLI::App& command, ConnectionFlags& source, const std::string& help);
+/// `source` with what it shares with the main connection. Credentials are not among that.
+ConnectionFlags CompleteSource(ConnectionFlags source, const ConnectionFlags& main);
+
 /// An option with a duration (ParseDuration); `value` is borrowed until the parsing is done.
 CLI::Option* AddDuration(CLI::App& app, const std::string& names, std::chrono::nanoseconds& value,
                          const std::string& help);

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <ctime>
 
+#include "companion/report/number.h"
+
 namespace martlet::cli {
 
 void Log(std::string_view text) {
@@ -18,5 +20,10 @@ void Log(std::string_view text) {
 }
 
 void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
+
+void PrintStep(const std::string& line) {
+  Print(report::Printable(line) + "\n");
+  std::fflush(stdout);
+}
 
 }  // namespace martlet::cli

@@ -13,4 +13,8 @@ void Log(std::string_view text);
 /// Appends bytes to standard output.
 void Print(std::string_view text);
 
+/// Prints one step of a long command, made printable. It reaches a pipe or a file at once, so that
+/// it can be followed there and outlives a kill.
+void PrintStep(const std::string& line);
+
 }  // namespace martlet::cli

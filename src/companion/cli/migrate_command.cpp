@@ -21,12 +21,7 @@ struct MigrateFlags {
 };
 
 absl::StatusOr<int> RunMigration(MigrateFlags flags, const ConnectionFlags& connection) {
-  // Credentials are not among what the source shares with the target.
-  flags.source.name = connection.name;
-  flags.source.inbox_prefix = connection.inbox_prefix;
-  flags.source.timeout = connection.timeout;
-  flags.source.io_backend = connection.io_backend;
-  MigrateApi source("source", flags.source, flags.wait);
+  MigrateApi source("source", CompleteSource(flags.source, connection), flags.wait);
   MigrateApi target("target", connection, flags.wait);
   absl::Status status = migrate::Within("source", source.Connect());
   if (status.ok()) status = migrate::Within("target", target.Connect());
@@ -34,7 +29,7 @@ absl::StatusOr<int> RunMigration(MigrateFlags flags, const ConnectionFlags& conn
     migrate::MigrationOptions& options = flags.options;
     options.quiet_ns = static_cast<uint64_t>(flags.quiet.count());
     options.wait_ns = static_cast<uint64_t>(flags.wait.count());
-    options.print = [](const std::string& line) { Print(report::Printable(line) + "\n"); };
+    options.print = PrintStep;
     options.progress = [](const std::string& line) { Log(report::Printable(line)); };
     const absl::StatusOr<migrate::Outcome> outcome = migrate::Migrate(source, target, options);
     if (outcome.ok()) return static_cast<int>(*outcome);
@@ -56,16 +51,9 @@ void AddMigrateCommand(CLI::App& jetstream, Program& program) {
   const auto text = [&](const char* name, std::string& value, const char* type, const char* help) {
     return command->add_option(name, value, help)->type_name(type);
   };
-  ConnectionFlags& source = flags->source;
-  text("--from", source.servers, "URL", "The source's URLs, separated by commas")
+  AddSourceFlags(*command, flags->source, "The source's URLs, separated by commas")
       ->envname("NATS_FROM_URL")
       ->required();
-  text("--from-creds", source.creds, "FILE", "As --creds, for the source");
-  text("--from-nkey", source.nkey, "FILE", "As --nkey, for the source");
-  text("--from-tlscert", source.tls_cert, "FILE", "As --tlscert, for the source");
-  text("--from-tlskey", source.tls_key, "FILE", "As --tlskey, for the source");
-  text("--from-tlsca", source.tls_ca, "FILE", "As --tlsca, for the source");
-  command->add_flag("--from-tlsfirst", source.tls_first, "As --tlsfirst, for the source");
   text("--link-api", options.copies.link_api, "PREFIX",
        "Where the target reaches the source's API ($JS.<domain of the source>.API)");
   text("--link-deliver", options.copies.link_deliver, "PREFIX",

@@ -25,6 +25,8 @@ absl::Status RedriveApi::Connect() {
   (*session)->Subscribe(inbox_ + "*", "");
   if (absl::Status subscribed = (*session)->Flush(); !subscribed.ok()) return subscribed;
   session_ = *std::move(session);
+  max_payload_ = session_->connection().server().max_payload;
+  domain_ = session_->connection().server().domain;
   return absl::OkStatus();
 }
 

@@ -18,14 +18,17 @@ namespace martlet::cli {
 /// the connection.
 class RedriveApi final : public redrive::Api {
  public:
-  RedriveApi(ConnectionFlags flags, std::chrono::nanoseconds wait)
-      : flags_(std::move(flags)), wait_(wait) {}
+  /// Borrows `is_interrupted`, which all connections of a command share.
+  RedriveApi(ConnectionFlags flags, std::chrono::nanoseconds wait, bool& is_interrupted)
+      : flags_(std::move(flags)), wait_(wait), is_interrupted_(is_interrupted) {}
 
   /// Connects to the first server that accepts, unless there is a connection.
   absl::Status Connect();
 
   std::vector<redrive::Answer> AskAll(const std::vector<redrive::Request>& requests) override;
   bool IsInterrupted() override;
+  int64_t max_payload() const override { return max_payload_; }
+  std::string domain() const override { return domain_; }
 
  private:
   /// One call of AskAll(). A request keeps its reply subject, so a late answer counts too.
@@ -49,7 +52,9 @@ class RedriveApi final : public redrive::Api {
   std::unique_ptr<Session> session_;
   std::string inbox_;    // with its last dot
   uint64_t number_ = 0;  // the next subject in the inbox
-  bool is_interrupted_ = false;
+  int64_t max_payload_ = 0;
+  std::string domain_;
+  bool& is_interrupted_;
 };
 
 }  // namespace martlet::cli

@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <absl/strings/str_cat.h>
@@ -22,6 +23,8 @@ namespace {
 
 struct RedriveFlags {
   redrive::Options options;
+  ConnectionFlags source;
+  bool has_source = false;
   std::chrono::nanoseconds wait = std::chrono::seconds(30);
 };
 
@@ -33,9 +36,16 @@ absl::StatusOr<int> RunRedrive(RedriveFlags flags, const ConnectionFlags& connec
   if (!IsPlainSubject(options.filter) || !subject::IsValidFilter(options.filter)) {
     return absl::InvalidArgumentError("invalid filter " + base::GoQuote(options.filter));
   }
-  RedriveApi api(connection, flags.wait);
+  bool is_interrupted = false;
+  RedriveApi api(connection, flags.wait, is_interrupted);
   if (absl::Status connected = api.Connect(); !connected.ok()) return connected;
-  options.print = [](const std::string& line) { Print(report::Printable(line) + "\n"); };
+  std::optional<RedriveApi> source;
+  if (flags.has_source) {
+    source.emplace(CompleteSource(flags.source, connection), flags.wait, is_interrupted);
+    if (const absl::Status connected = source->Connect(); !connected.ok())
+      return absl::Status(connected.code(), absl::StrCat("--from: ", connected.message()));
+  }
+  options.print = PrintStep;
   constexpr std::chrono::seconds kProgressEvery(1);
   uint64_t due_ns = DeadlineIn(kProgressEvery);
   options.progress = [&](const redrive::Tally& tally, double share) {
@@ -44,7 +54,8 @@ absl::StatusOr<int> RunRedrive(RedriveFlags flags, const ConnectionFlags& connec
     Log(absl::StrCat(report::PercentText(share), ": ", tally.sent(), " sent, ", tally.skipped(),
                      " skipped"));
   };
-  const absl::StatusOr<redrive::Outcome> outcome = redrive::Redrive(api, options);
+  const absl::StatusOr<redrive::Outcome> outcome =
+      redrive::Redrive(source ? *source : api, api, options);
   if (!outcome.ok()) return outcome.status();
   if (*outcome == redrive::Outcome::kInterrupted) {
     Log("Interrupted; run the command again for the rest");
@@ -78,9 +89,18 @@ void AddRedriveCommand(CLI::App& stream, Program& program, const std::string& do
                   "through any failure")
       ->check(CLI::Range(size_t{1}, Session::kErrorsMax).description(""))
       ->type_name("COUNT");
+  const CLI::Option* const from =
+      AddSourceFlags(command, flags->source,
+                     "URLs for the stream with the dead letters, if it is in another account or "
+                     "domain than their origins");
+  command.add_flag(
+      "--any-origin", options.takes_any_origin,
+      "Also send to a stream that was restored or created again since the message died");
   AddDuration(command, "--wait", flags->wait, "How long to wait for a server or a leader (30s)");
-  command.callback([&program, &domain, flags] {
-    flags->options.domain = domain;
+  command.callback([&program, &domain, flags, from] {
+    flags->has_source = from->count() > 0;
+    flags->options.origin_domain = domain;
+    if (!flags->has_source) flags->options.domain = domain;
     program.run = [&program, flags] { return RunRedrive(*flags, program.connection); };
   });
 }

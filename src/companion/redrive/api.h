@@ -1,6 +1,7 @@
 // The connection, as the steps of a redrive see it.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,7 +13,7 @@ struct Request {
   std::string subject;
   std::string body = {};
   std::string headers = {};   // a whole block, or empty
-  bool is_repeatable = true;  // false: after a wait it could mean something else
+  bool is_repeatable = true;  // false: after a wait it could mean something else, or do harm
 };
 
 class Api {
@@ -23,6 +24,9 @@ class Api {
   virtual std::vector<Answer> AskAll(const std::vector<Request>& requests) = 0;
   /// Whether the user has asked to stop. AskAll() still works then, but waits less.
   virtual bool IsInterrupted() = 0;
+  /// Of the server that it was last connected to.
+  virtual int64_t max_payload() const = 0;
+  virtual std::string domain() const = 0;
 
  protected:
   ~Api() = default;

@@ -35,22 +35,25 @@ std::optional<Copy> ReadCopy(const client::Members& answer) {
 
 }  // namespace
 
-CopyReader::CopyReader(Api& api, std::string request, const std::string& filter, uint64_t first,
-                       uint64_t last)
-    : api_(api), request_(std::move(request)), next_(std::max<uint64_t>(first, 1)), last_(last) {
+CopyReader::CopyReader(Api& api, std::string request, bool is_over_link, const std::string& filter,
+                       uint64_t first, uint64_t last)
+    : api_(api),
+      request_(std::move(request)),
+      is_over_link_(is_over_link),
+      next_(std::max<uint64_t>(first, 1)),
+      last_(last) {
   json::AppendQuoted(filter, filter_json_);
 }
 
 absl::StatusOr<std::vector<Copy>> CopyReader::Next(size_t count) {
   std::vector<Copy> copies;
   for (size_t bytes = 0; copies.size() < count && bytes < kBatchBytesMax;) {
-    if (ahead_.empty() && next_ <= last_) {
-      if (absl::Status read = ReadAhead(); !read.ok()) return read;
-    }
+    if (ahead_.empty() && next_ <= last_ && failure_.ok()) failure_ = ReadAhead();
     if (ahead_.empty()) break;
     bytes += BytesOf(copies.emplace_back(std::move(ahead_.front())));
     ahead_.pop_front();
   }
+  if (copies.empty() && !failure_.ok()) return failure_;
   return copies;
 }
 
@@ -59,12 +62,20 @@ absl::Status CopyReader::ReadAhead() {
   std::vector<Request> requests;
   for (uint64_t from = next_; from <= last_ && requests.size() < window_; ++from) {
     requests.push_back(
-        {request_, absl::StrCat(R"({"seq":)", from, R"(,"next_by_subj":)", filter_json_, "}")});
+        {.subject = request_,
+         .body = absl::StrCat(R"({"seq":)", from, R"(,"next_by_subj":)", filter_json_, "}"),
+         .is_repeatable = !is_over_link_});
   }
   size_t largest = 1;
   uint64_t from = next_;
   for (const Answer& answer : api_.AskAll(requests)) {
     if (from++ < next_) continue;  // an earlier answer has covered it
+    if (is_over_link_ && absl::IsUnavailable(answer.status) && answer.error == 0) {
+      return absl::UnavailableError(absl::StrCat(
+          answer.status.message(), " from #", next_,
+          " on; a copy above three quarters of max_payload cannot cross a leaf link, so name a "
+          "server of its own domain with --from"));
+    }
     if (!answer.status.ok() && answer.error != kMessageNotFound) return answer.status;
     if (!answer.status.ok()) {
       next_ = last_ + 1;

@@ -25,10 +25,13 @@ class CopyReader {
   static constexpr size_t kBatchBytesMax = size_t{4} << 20;
 
   /// `api` is borrowed. `request` is the subject to ask on, and `last` the last sequence to read.
-  CopyReader(Api& api, std::string request, const std::string& filter, uint64_t first,
-             uint64_t last);
+  /// An answer beyond max_payload closes a leaf link for all its users, so with `is_over_link` an
+  /// unanswered request is not repeated.
+  CopyReader(Api& api, std::string request, bool is_over_link, const std::string& filter,
+             uint64_t first, uint64_t last);
 
-  /// The next copies, at most `count` and about kBatchBytesMax. None: all are read.
+  /// The next copies, at most `count` and about kBatchBytesMax. None: all are read. An error
+  /// comes after the copies that were read before it.
   absl::StatusOr<std::vector<Copy>> Next(size_t count);
 
  private:
@@ -36,11 +39,13 @@ class CopyReader {
 
   Api& api_;
   const std::string request_;
+  const bool is_over_link_;
   std::string filter_json_;
   uint64_t next_;  // the first sequence that no answer has covered
   const uint64_t last_;
   size_t window_ = 1;
   std::deque<Copy> ahead_;
+  absl::Status failure_;
 };
 
 }  // namespace martlet::redrive

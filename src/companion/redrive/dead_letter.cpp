@@ -44,6 +44,7 @@ bool SplitHeaders(std::string_view block, DeadLetter& letter) {
     const std::string_view value = base::Trim(line.substr(std::min(colon + 1, line.size())));
     if (name == "Nats-Stream") letter.stream = value;
     if (name == "Nats-Subject") letter.subject = value;
+    if (name == "Martlet-Stream-Created") letter.stream_created = value;
     if (name == "Martlet-Consumer") letter.consumer = value;
     if (name == "Martlet-Reason") letter.reason = value;
     if (StartsNoCase(name, "nats-") || StartsNoCase(name, "martlet-")) continue;

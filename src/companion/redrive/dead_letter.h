@@ -24,7 +24,8 @@ struct DeadLetter {
   std::string consumer;
   std::string reason;
   std::string subject;
-  std::string headers;  // a block with the application's headers and a new id
+  std::string headers;              // a block with the application's headers and a new id
+  std::string stream_created = {};  // tells the origin from its namesakes; empty: any will do
 };
 
 /// Whether `name` can be that of a stream, and so be one token of a request's subject.

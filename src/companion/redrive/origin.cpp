@@ -40,6 +40,8 @@ void Origin::Update(const Answer& info) {
     return;
   }
   const client::Members& stream = info.body;
+  created_ = stream.Text("created");
+  max_msg_size_ = stream.Number("config.max_msg_size");
   subjects_ = stream.List("config.subjects");
   transformed_ = TransformedBy(stream);
   wanted_.reset();
@@ -79,6 +81,11 @@ void Origin::AddConsumers(const Answer& page) {
 
 absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
   if (!obstacle_.ok()) return obstacle_;
+  if (!letter.stream_created.empty() && letter.stream_created != created_) {
+    return Because(
+        "is not the one that the copy came from; --from reaches copies in another account or "
+        "domain, and --any-origin accepts a stream that was restored or created again");
+  }
   const auto matches = [&](const std::string& filter) {
     return !filter.empty() && subject::Matches(filter, letter.subject);
   };
@@ -87,8 +94,12 @@ absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
   if (matches(transformed_)) return Because("would transform the subject again");
   if (wanted_ && std::ranges::none_of(*wanted_, matches))
     return Because("has interest retention and no consumer for the subject");
-  const auto bytes = static_cast<int64_t>(kRecordBytes + letter.subject.size() +
-                                          letter.headers.size() + body_bytes);
+  const auto size = static_cast<int64_t>(letter.headers.size() + body_bytes);
+  if (max_payload_ > 0 && size > max_payload_)
+    return absl::FailedPreconditionError("with its new id the message exceeds max_payload");
+  if (max_msg_size_ > 0 && size > max_msg_size_)
+    return Because("has a max_msg_size below that of the message with its new id");
+  const int64_t bytes = size + static_cast<int64_t>(kRecordBytes + letter.subject.size());
   if (bytes_.max > 0 && bytes > bytes_.max) return Because("is smaller than the message");
   if (!messages_.Allows(1) || !bytes_.Allows(bytes)) return obstacle_ = Because("is full");
   ++messages_.used;

@@ -20,7 +20,9 @@ namespace martlet::redrive {
 ///             otherwise overtake those that were skipped.
 class Origin {
  public:
-  explicit Origin(std::string name) : name_(std::move(name)) {}
+  /// `max_payload` is that of the server to publish on; not positive: unknown.
+  explicit Origin(std::string name, int64_t max_payload = 0)
+      : name_(std::move(name)), max_payload_(max_payload) {}
 
   /// Takes an answer to STREAM.INFO. REQUIRES: it reflects all messages that were admitted before.
   void Update(const Answer& info);
@@ -46,7 +48,10 @@ class Origin {
   absl::Status Because(const std::string& what) const;
 
   std::string name_;
+  int64_t max_payload_;
   absl::Status obstacle_;
+  std::string created_;
+  int64_t max_msg_size_ = 0;
   std::vector<std::string> subjects_;
   std::string transformed_;  // the filter of subjects that it changes; empty: none
   std::optional<std::vector<std::string>> wanted_;  // filters, with interest retention

@@ -21,6 +21,10 @@ absl::Status Within(const std::string& context, const absl::Status& status) {
   return {status.code(), absl::StrCat(context, ": ", status.message())};
 }
 
+std::string ApiSubject(const std::string& domain, const char* verb, const std::string& stream) {
+  return absl::StrCat("$JS.", domain, domain.empty() ? "" : ".", "API.", verb, ".", stream);
+}
+
 // A copy that may be published.
 struct Admitted {
   uint64_t sequence;
@@ -29,13 +33,15 @@ struct Admitted {
 
 class Run {
  public:
-  Run(Api& api, const Options& options) : api_(api), options_(options) {}
+  Run(Api& holder, Api& origins, const Options& options)
+      : holder_api_(holder), origin_api_(origins), options_(options) {}
 
   absl::StatusOr<Outcome> ToEnd();
 
  private:
-  std::string Subject(const char* verb, const std::string& stream,
-                      const char* kind = "STREAM") const;
+  std::string HolderSubject(const char* verb) const {
+    return ApiSubject(options_.domain, verb, options_.stream);
+  }
   absl::Status CheckSameHolder();
   void ListConsumers(const std::string& stream, Origin& origin);
   absl::Status CheckHolder(const Answer& info);
@@ -45,31 +51,29 @@ class Run {
   absl::Status Delete(std::vector<uint64_t> sequences);
   absl::Status DeleteOnce(std::vector<uint64_t>& sequences);
 
-  Api& api_;
+  Api& holder_api_;
+  Api& origin_api_;
   const Options& options_;
   std::string holder_created_;
   std::map<std::string, Origin> origins_;
   Tally tally_;
 };
 
-std::string Run::Subject(const char* verb, const std::string& stream, const char* kind) const {
-  return absl::StrCat("$JS.", options_.domain, options_.domain.empty() ? "" : ".", "API.", kind,
-                      ".", verb, ".", stream);
-}
-
 absl::StatusOr<Outcome> Run::ToEnd() {
-  const Answer info = api_.AskAll({{Subject("INFO", options_.stream)}}).front();
+  const Answer info = holder_api_.AskAll({{HolderSubject("STREAM.INFO")}}).front();
   if (absl::Status usable = CheckHolder(info); !usable.ok()) {
-    if (api_.IsInterrupted()) return Outcome::kInterrupted;
+    if (holder_api_.IsInterrupted()) return Outcome::kInterrupted;
     return Within("stream " + options_.stream, usable);
   }
   holder_created_ = info.body.Text("created");
   const auto first = static_cast<uint64_t>(info.body.Number("state.first_seq"));
   // Messages that die again get later sequences, and must not keep this run going.
   const auto last = static_cast<uint64_t>(std::max<int64_t>(info.body.Number("state.last_seq"), 0));
-  CopyReader reader(api_, Subject("MSG.GET", options_.stream), options_.filter, first, last);
+  const bool is_over_link = !options_.domain.empty() && options_.domain != holder_api_.domain();
+  CopyReader reader(holder_api_, HolderSubject("STREAM.MSG.GET"), is_over_link, options_.filter,
+                    first, last);
   absl::Status status;
-  while (status.ok() && !api_.IsInterrupted()) {
+  while (status.ok() && !holder_api_.IsInterrupted()) {
     absl::StatusOr<std::vector<Copy>> copies = reader.Next(options_.batch);
     if (!copies.ok()) status = Within("cannot read " + options_.stream, copies.status());
     if (!copies.ok() || copies->empty()) break;
@@ -79,7 +83,7 @@ absl::StatusOr<Outcome> Run::ToEnd() {
   }
   for (const std::string& line : tally_.Summary(options_.is_dry_run)) options_.print(line);
   if (!status.ok()) return status;
-  if (api_.IsInterrupted()) return Outcome::kInterrupted;
+  if (holder_api_.IsInterrupted()) return Outcome::kInterrupted;
   return tally_.skipped() + tally_.reordered() > 0 ? Outcome::kWarnings : Outcome::kComplete;
 }
 
@@ -103,14 +107,14 @@ absl::Status Run::CheckHolder(const Answer& info) {
   }
   if (options_.is_dry_run) return absl::OkStatus();
   // Without a body this is a bad request, which only a user with the permission gets to hear.
-  const Answer probe = api_.AskAll({{Subject("MSG.DELETE", options_.stream)}}).front();
+  const Answer probe = holder_api_.AskAll({{HolderSubject("STREAM.MSG.DELETE")}}).front();
   if (probe.status.ok() || probe.error != 0) return absl::OkStatus();
   return Within("cannot delete from it, so nothing is sent", probe.status);
 }
 
 // In another stream of that name, the same sequences are other messages.
 absl::Status Run::CheckSameHolder() {
-  const Answer info = api_.AskAll({{Subject("INFO", options_.stream)}}).front();
+  const Answer info = holder_api_.AskAll({{HolderSubject("STREAM.INFO")}}).front();
   if (!info.status.ok() || info.body.Text("created") == holder_created_) return info.status;
   return absl::FailedPreconditionError("the stream was deleted and created again");
 }
@@ -118,9 +122,13 @@ absl::Status Run::CheckSameHolder() {
 absl::Status Run::Handle(std::vector<Copy> copies) {
   std::vector<absl::StatusOr<DeadLetter>> letters;
   letters.reserve(copies.size());
-  for (const Copy& copy : copies) letters.push_back(ReadDeadLetter(options_.stream, copy));
+  for (const Copy& copy : copies) {
+    absl::StatusOr<DeadLetter>& letter =
+        letters.emplace_back(ReadDeadLetter(options_.stream, copy));
+    if (letter.ok() && options_.takes_any_origin) letter->stream_created.clear();
+  }
   Examine(letters);
-  if (api_.IsInterrupted()) return absl::OkStatus();
+  if (holder_api_.IsInterrupted()) return absl::OkStatus();
   std::vector<Admitted> admitted;
   std::vector<Request> messages;
   for (size_t i = 0; i < copies.size(); ++i) {
@@ -152,14 +160,16 @@ void Run::Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters) {
   std::set<std::string> names;
   for (const absl::StatusOr<DeadLetter>& letter : letters) {
     if (!letter.ok()) continue;
-    const auto [known, is_new] = origins_.try_emplace(letter->stream, letter->stream);
+    const auto [known, is_new] =
+        origins_.try_emplace(letter->stream, letter->stream, origin_api_.max_payload());
     if (is_new || (!options_.is_dry_run && known->second.is_usable())) names.insert(letter->stream);
   }
   std::vector<Request> requests;
   requests.reserve(names.size());
-  for (const std::string& name : names) requests.push_back({Subject("INFO", name)});
+  for (const std::string& name : names)
+    requests.push_back({ApiSubject(options_.origin_domain, "STREAM.INFO", name)});
   auto name = names.begin();
-  for (const Answer& info : api_.AskAll(requests)) {
+  for (const Answer& info : origin_api_.AskAll(requests)) {
     Origin& origin = origins_.at(*name);
     origin.Update(info);
     ListConsumers(*name++, origin);
@@ -168,15 +178,15 @@ void Run::Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters) {
 
 void Run::ListConsumers(const std::string& stream, Origin& origin) {
   while (const std::optional<int64_t> offset = origin.wanted_consumers()) {
-    origin.AddConsumers(api_.AskAll({{Subject("LIST", stream, "CONSUMER"),
-                                      absl::StrCat(R"({"offset":)", *offset, "}")}})
-                            .front());
+    const Request request = {ApiSubject(options_.origin_domain, "CONSUMER.LIST", stream),
+                             absl::StrCat(R"({"offset":)", *offset, "}")};
+    origin.AddConsumers(origin_api_.AskAll({request}).front());
   }
 }
 
 absl::Status Run::Send(const std::vector<Admitted>& admitted,
                        const std::vector<Request>& messages) {
-  const std::vector<Answer> acks = api_.AskAll(messages);
+  const std::vector<Answer> acks = origin_api_.AskAll(messages);
   std::vector<uint64_t> stored;
   absl::Status unanswered;
   for (size_t i = 0; i < acks.size(); ++i) {
@@ -190,7 +200,8 @@ absl::Status Run::Send(const std::vector<Admitted>& admitted,
       tally_.Skipped(sequence,
                      absl::StrCat("refused for stream ", origin, ": ", ack.status.message()));
     } else if (ack.body.Text("stream") != origin ||
-               (!options_.domain.empty() && ack.body.Text("domain") != options_.domain)) {
+               (!options_.origin_domain.empty() &&
+                ack.body.Text("domain") != options_.origin_domain)) {
       // A mapping of the account, or a stream in another domain, has taken the subject.
       tally_.Skipped(sequence, "stored by another stream than " + origin);
     } else {
@@ -227,14 +238,14 @@ absl::Status Run::DeleteOnce(std::vector<uint64_t>& sequences) {
   requests.reserve(sequences.size());
   // Overwriting the bytes on disk would cost much and hide nothing: the origin has them again.
   for (const uint64_t sequence : sequences) {
-    requests.push_back({.subject = Subject("MSG.DELETE", options_.stream),
+    requests.push_back({.subject = HolderSubject("STREAM.MSG.DELETE"),
                         .body = absl::StrCat(R"({"no_erase":true,"seq":)", sequence, "}"),
                         .is_repeatable = false});
   }
   absl::Status status;
   const std::vector<uint64_t> asked = std::exchange(sequences, {});
   auto sequence = asked.begin();
-  for (const Answer& answer : api_.AskAll(requests)) {
+  for (const Answer& answer : holder_api_.AskAll(requests)) {
     if (IsDeleted(answer)) {
       tally_.Deleted();
     } else {
@@ -248,8 +259,8 @@ absl::Status Run::DeleteOnce(std::vector<uint64_t>& sequences) {
 
 }  // namespace
 
-absl::StatusOr<Outcome> Redrive(Api& api, const Options& options) {
-  return Run(api, options).ToEnd();
+absl::StatusOr<Outcome> Redrive(Api& holder, Api& origins, const Options& options) {
+  return Run(holder, origins, options).ToEnd();
 }
 
 }  // namespace martlet::redrive

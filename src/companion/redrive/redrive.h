@@ -14,10 +14,12 @@ namespace martlet::redrive {
 
 struct Options {
   std::string stream;
-  std::string domain;
-  std::string filter = ">";  // for the subjects of the copies
-  size_t batch = 256;        // messages that are published before their acks are awaited
+  std::string domain;         // of that stream
+  std::string origin_domain;  // of the streams that the copies came from
+  std::string filter = ">";   // for the subjects of the copies
+  size_t batch = 256;         // messages that are published before their acks are awaited
   bool is_dry_run = false;
+  bool takes_any_origin = false;  // also a stream with that name and another time of creation
   /// Gets the lines of the result. They contain untrusted text.
   std::function<void(const std::string& line)> print;
   /// Called after each batch, with the share of the stream's sequences that it has passed.
@@ -32,6 +34,8 @@ enum class Outcome : uint8_t {
 
 /// Handles the copies that exist when it begins. A copy is deleted only after its origin has
 /// acknowledged the message. Once it has begun, it prints a summary also before an error.
-absl::StatusOr<Outcome> Redrive(Api& api, const Options& options);
+///
+/// `holder` reaches the dead-letter stream and `origins` the others. They may be the same.
+absl::StatusOr<Outcome> Redrive(Api& holder, Api& origins, const Options& options);
 
 }  // namespace martlet::redrive

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from harness import PATIENCE_SECONDS, expect_delivery, wait_for
+from leaf_nodes import Nodes
 from replicated import Cluster, accounts
 from roaming_client import HOUR_NS, RoamingClient
 from tcp_relay import Relay
@@ -30,6 +31,14 @@ def copy_of(subject, stream="S", **headers):
 def bury(client, subject, body="", stream="S", **headers):
     own_subject, headers = copy_of(subject, stream, **headers)
     client.put(own_subject, body, headers)
+
+
+def terminate(client, body):
+    """Lets the server make the copy."""
+    client.add_consumer("S", "work", metadata={"martlet.dead_letter": "term"})
+    client.put("S.a", body)
+    client.request(client.pull("S", "work", 1)[0].reply, "+TERM")
+    client.wait_for_count("S", 0)
 
 
 def bury_many(client, count):
@@ -123,11 +132,11 @@ def test_planted_copies_reach_only_streams_that_listen(app, redrive):
     app.put("$DLQ.S.work.S.kept", "new", copy_of("S.kept", **{"Nats-Rollup": "sub"})[1])
     assert redrive("DEAD")[:2] == (2, [
         "Sent 1 to S",
-        "Skipped 1 (#7): refused for stream SMALL: message size exceeds maximum allowed (10054)",
         "Skipped 1 (#6): stream FULL is full",
         "Skipped 1 (#3): stream GONE does not exist",
         "Skipped 1 (#4): stream MIRROR is a mirror",
         "Skipped 1 (#2): stream S does not listen on the subject",
+        "Skipped 1 (#7): stream SMALL has a max_msg_size below that of the message with its new id",
         "Skipped 1 (#5): stream T would transform the subject again",
         "Skipped 1 (#8): the headers disagree with the $DLQ subject",
         "Skipped 1 (#1): the subject is reserved",
@@ -162,6 +171,57 @@ def test_a_repeated_run_makes_no_duplicate(app, redrive):
     assert redrive("DEAD")[:2] == (
         0, ["Sent 1 to S, which had 1 from an earlier attempt", "1 sent, 1 deleted, 0 skipped"])
     assert (count(app, "S"), count(app, "DEAD")) == (1, 0)
+
+
+def test_a_stream_that_was_created_again_needs_consent(app, redrive):
+    app.api("STREAM.DELETE.S")
+    app.add_stream("S", 1, retention="workqueue")
+    terminate(app, "one")
+    app.api("STREAM.DELETE.S")
+    app.add_stream("S", 1)
+    status, lines, _ = redrive("DEAD")
+    assert (status, count(app, "S")) == (2, 0) and "stream S is not the one that the copy came from" in lines[0]
+    assert (redrive("DEAD", "--any-origin")[0], bodies(app)) == (0, encoded("one"))
+
+
+def test_copies_in_another_account_go_to_their_origin_and_not_to_its_namesake(martlet, server):
+    one = server(config="""jetstream { store_dir: "{dir}/js" }
+        accounts {
+          APP { jetstream: enabled, users: [{user: app, password: app}]
+                imports: [{service: {account: OTHER, subject: '$DLQ.>'}}] }
+          OTHER { jetstream: enabled, users: [{user: other, password: other}], exports: [{service: '$DLQ.>'}] } }""")
+    app, other = RoamingClient([one]), RoamingClient([one], user="other")
+    other.add_stream("DEAD", 1, subjects=["$DLQ.>"])
+    for client in app, other:
+        client.add_stream("S", 1, retention="workqueue")
+    terminate(app, "one")
+    assert subprocess.call(command(martlet, [one], "DEAD", user="other"), timeout=PATIENCE_SECONDS) == 2
+    source = f"other:other@127.0.0.1:{one.port}"
+    assert subprocess.call(command(martlet, [one], "DEAD", "--from", source), timeout=PATIENCE_SECONDS) == 0
+    assert (app.messages("S"), count(other, "S"), count(other, "DEAD")) == ({2: b"one"}, 0, 0)
+
+
+def test_a_large_copy_is_not_asked_for_again_over_a_leaf_link(martlet, server_command):
+    def settings(domain):
+        return f'max_payload: 4000, jetstream {{store_dir: "{{dir}}/js", domain: {domain}}}\n' + accounts()
+    with contextlib.ExitStack() as stack:
+        nodes = Nodes(server_command)
+        stack.callback(nodes.stop)
+        hub = nodes.hub(top=settings("hub"))
+        url = f"nats://app:app@127.0.0.1:{hub.leaf_port}"
+        leaf = nodes.node("leaf", top=settings("leaf"), remotes=[f'{{account: APP, url: "{url}"}}'])
+        app = RoamingClient([hub])
+        app.add_stream("S", 1)
+        app.add_stream("DEAD", 1, subjects=["$DLQ.>"])
+        leaf.wait_for_links()
+        bury(app, "S.a", "small")
+        bury(app, "S.a", "x" * 3500)
+        words = command(martlet, [leaf], "DEAD", "--js-domain", "hub", "--timeout", "1s")
+        done = subprocess.run(words, capture_output=True, text=True, timeout=4 * PATIENCE_SECONDS, check=False)
+        assert done.returncode == 1 and "from #2 on" in done.stderr and "--from" in done.stderr
+        assert (count(app, "S"), leaf.log().count("Maximum Message Payload Exceeded")) == (1, 1)
+        assert subprocess.call([*words, "--from", f"app:app@127.0.0.1:{hub.port}"], timeout=4 * PATIENCE_SECONDS) == 0
+        assert (count(app, "S"), count(app, "DEAD")) == (2, 0)
 
 
 def test_interrupts_and_failures_lose_nothing(martlet, server_command):

@@ -37,6 +37,15 @@ TEST(Origin, SomeStreamsTakeNothing) {
   EXPECT_EQ(VerdictOf(InfoOf(R"(,"no_ack":true)")), "stream S does not acknowledge messages");
 }
 
+TEST(Origin, KnowsTheLimitsForOneMessage) {
+  Origin origin("S", 200);
+  origin.Update(InfoOf(R"(,"max_msg_size":100)"));
+  EXPECT_EQ(Verdict(origin, "b", 201), "with its new id the message exceeds max_payload");
+  EXPECT_EQ(Verdict(origin, "b", 101),
+            "stream S has a max_msg_size below that of the message with its new id");
+  EXPECT_EQ(Verdict(origin, "b", 100), "");
+}
+
 TEST(Origin, AnInterestStreamNeedsAConsumer) {
   const std::string interest = R"(,"retention":"interest")";
   EXPECT_EQ(VerdictOf(InfoOf(interest)), "stream S has interest retention and no consumer");

@@ -30,16 +30,19 @@ class Redriving : public testing::Test, public Api {
     return answers;
   }
   bool IsInterrupted() override { return is_interrupted; }
+  int64_t max_payload() const override { return 0; }
+  std::string domain() const override { return {}; }
 
   void Add(uint64_t count, uint64_t step = 1) {
     for (uint64_t i = 0; i < count; ++i) copies[last += step] = true;
   }
 
   absl::StatusOr<Outcome> Go(size_t batch = 256) {
-    return Redrive(*this, {.stream = "DEAD",
-                           .batch = batch,
-                           .print = [](const std::string&) {},
-                           .progress = [](const Tally&, double) {}});
+    return Redrive(*this, *this,
+                   {.stream = "DEAD",
+                    .batch = batch,
+                    .print = [](const std::string&) {},
+                    .progress = [](const Tally&, double) {}});
   }
 
   static Answer Ack(int sequence) {
@@ -52,6 +55,7 @@ class Redriving : public testing::Test, public Api {
   std::function<Answer(int)> on_publish = &Ack;
   std::function<void()> on_delete;
   absl::Status delete_status;
+  uint64_t unreadable = 0;
   std::string created = "first";
   std::string retention;
   std::vector<std::string> filters;  // of the consumers, one on each page
@@ -88,6 +92,7 @@ class Redriving : public testing::Test, public Api {
     ++reads;
     const auto found = copies.lower_bound(from);
     if (found == copies.end()) return {absl::NotFoundError(""), kMessageNotFound};
+    if (found->first == unreadable) return {absl::UnavailableError("no answer")};
     return Json(absl::StrCat(
         R"({"message":{"subject":"$DLQ.S.c.a","time":"T","seq":)", found->first, R"(,"data":")",
         absl::Base64Escape(std::to_string(found->first)), R"(","hdrs":")",
@@ -105,6 +110,13 @@ TEST_F(Redriving, SendsAllInOrderWithFewRoundTrips) {
   EXPECT_EQ(published, expected);
   EXPECT_TRUE(copies.empty());
   EXPECT_LT(round_trips, 30U);
+}
+
+TEST_F(Redriving, WhatPrecedesAnUnreadableCopyIsSent) {
+  Add(6);
+  unreadable = 4;
+  EXPECT_EQ(Go().status().message(), "cannot read DEAD: no answer");
+  EXPECT_THAT(published, ElementsAre(1, 2, 3));
 }
 
 TEST_F(Redriving, GapsCostFewReads) {
