@@ -54,6 +54,14 @@ Statistics Directory::Count() const {
   return all;
 }
 
+size_t Directory::QueuedBytesExcept(unsigned shard) const {
+  size_t bytes = 0;
+  for (unsigned other = 0; other < shards_; ++other) {
+    if (other != shard) bytes += of_shard_[other].queued_bytes.load(std::memory_order_relaxed);
+  }
+  return bytes;
+}
+
 bool Directory::Post(unsigned shard, Call call) {
   OfShard& to = of_shard_[shard];
   const std::lock_guard lock(to.mutex);

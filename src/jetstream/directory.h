@@ -89,6 +89,11 @@ class Directory {
   void BeginRound();
   void set_meta(std::string meta);
   void set_disk_error(unsigned shard, int error) { of_shard_[shard].disk_error = error; }
+  /// For the monitor, once in a turn. Relaxed, because nothing depends on it.
+  void set_queued_bytes(unsigned shard, size_t bytes) {
+    of_shard_[shard].queued_bytes.store(bytes, std::memory_order_relaxed);
+  }
+  size_t QueuedBytesExcept(unsigned shard) const;
 
   std::atomic<size_t> accounts{0};  // with JetStream
   std::atomic<int64_t> closed_streams{0};
@@ -101,6 +106,7 @@ class Directory {
   struct alignas(128) OfShard {
     std::atomic<size_t> waiting{0};  // spares each turn the lock
     std::atomic<int> disk_error{0};
+    std::atomic<size_t> queued_bytes{0};
     std::mutex mutex;
     std::vector<Call> calls;
   };

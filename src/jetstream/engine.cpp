@@ -450,6 +450,7 @@ void Engine::Work() {
   if (cluster_ != nullptr) cluster_->Work();
   context_.cache.Trim();
   context_.EndTurn();
+  context_.directory.set_queued_bytes(context_.shard, strands_.queued_bytes);
 }
 
 void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done) {

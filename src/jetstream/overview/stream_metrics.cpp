@@ -284,9 +284,9 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
   out.Single(
       {"martlet_followers_behind", "Followers of its streams that are offline or not current."},
       behind);
-  out.Single({"martlet_stream_queue_bytes",
-              "Messages and requests that wait for their streams on the first stream shard."},
-             asker.engine.strands->queued_bytes);
+  out.Single({"martlet_stream_queue_bytes", "Messages and requests that wait for their streams."},
+             asker.engine.strands->queued_bytes +
+                 asker.engine.directory.QueuedBytesExcept(asker.engine.shard));
   if (Cluster* const cluster = asker.engine.cluster; cluster != nullptr && cluster->is_started()) {
     WriteRaftMetrics(*cluster, out);
   }

@@ -84,6 +84,22 @@ TEST_F(StreamShards, AListHasAllStreamsInOrder) {
   EXPECT_EQ(list.find("0001-01-01"), std::string::npos) << list;
 }
 
+TEST_F(StreamShards, TheMonitorSeesWhatWaitsOnOtherShards) {
+  CreateAll();
+  int number = 0;
+  while (world().directory().ShardOf("$G", NameOf(number)) == 0) ++number;
+  world().Hang([](const std::string&) { return true; });
+  for (int round = 0; round < 10; ++round) {
+    world().Publish("$JS.API.STREAM.PURGE." + NameOf(number), "", "purged");
+    world().Publish(NameOf(number), std::string(1000, 'x'), "ack");
+    world().Work();
+  }
+  EXPECT_GT(world().directory().QueuedBytesExcept(0), 1000U);
+  world().Hang(nullptr);
+  world().Work();
+  EXPECT_EQ(world().directory().QueuedBytesExcept(0), 0U);
+}
+
 TEST_F(StreamShards, ACrashNeedsTheNewFormatAndAStopDoesNot) {
   CreateAll();
   uint64_t messages = 0;
