@@ -199,7 +199,7 @@ def test_the_page_of_a_consumer_says_why_it_is_stuck(browser, server):
     browser.follow("S")
     browser.wait_for("orders|121|Key blocked|120|120|", "|mail|8|Dead letters fail|", selector="td")
     browser.follow("orders")
-    browser.wait_for("Key blocked.", "held 120", "Largest key" + SHOWN_KEY)
+    browser.wait_for("Key blocked.", "held 120", "Largest key" + SHOWN_KEY.replace("\u202e", "\\u{202e}"))
     browser.check_looks("held")
     assert browser.driver.get_log("browser") == []
 

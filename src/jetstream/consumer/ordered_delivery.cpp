@@ -210,8 +210,8 @@ void OrderedDelivery::Survey() {
   const KeyHash before = std::exchange(largest_, keys_.LargestBacklog()).key;
   if (largest_.key == before && !largest_text_.empty()) return;
   bool is_unreadable = false;
-  largest_text_ =
-      largest_.held == 0 ? "" : Excerpt(KeyText(largest_.first_held, is_unreadable), kTextBytesMax);
+  const std::string text(largest_.held == 0 ? "" : KeyText(largest_.first_held, is_unreadable));
+  largest_text_ = Excerpt(text, kTextBytesMax) + (text.size() > kTextBytesMax ? "..." : "");
 }
 
 }  // namespace martlet::jetstream

@@ -114,8 +114,9 @@ Diagnosis FailingDeadLetters(const ConsumerView& consumer) {
       AboutConsumer(consumer, kDeadLettersFailing, std::move(text),
                     "Check that a stream of this account listens on $DLQ." +
                         PrintableText(consumer.stream) + "." + PrintableText(row.name) +
-                        ".>, and that it has a leader, room, and a max_msg_size for these "
-                        "messages. The copies are retried until they are stored.");
+                        ".>, and that it has a leader and room. Its max_msg_size and the servers' "
+                        "max_payload must allow for these messages with more headers. The copies "
+                        "are retried until they are stored.");
   if (row.is_at_max_ack_pending()) out.severity = Diagnosis::Severity::kError;
   return out;
 }

@@ -1,4 +1,4 @@
-// Numbers as people read them. NaN stands for a value that is not known yet.
+// Numbers and keys as people read them. NaN stands for a value that is not known yet.
 
 const UNKNOWN = "–";
 
@@ -54,3 +54,9 @@ export function ago(time, now) {
 
 /** @type {(share: number) => string} */
 export const percent = (share) => (Number.isFinite(share) ? `${Math.round(share * 100)} %` : UNKNOWN);
+
+/**
+ * Spells out the characters that are invisible or reverse what follows, so that different keys look different.
+ * @type {(text: string) => string}
+ */
+export const visible = (text) => text.replace(/\p{Cf}/gu, (one) => `\\u{${one.codePointAt(0)?.toString(16)}}`);
