@@ -117,11 +117,14 @@ def test_messages_expire(broker, device):
     reader, writer = device(one, "r", **PERSISTENT[5]), device(one, "w", version=5)
     reader.subscribe("t", 1)
     reader.disconnect()
+    writer.publish("t", b"long", 1, expiry=1000)  # first, so that a whole second of it has passed when the other ends
     writer.publish("t", b"short", 1, expiry=1, retain=True)
-    writer.publish("t", b"long", 1, expiry=1000)
+    writer.publish("t", b"last", 1)
     wait_for_state(one, "rmsgs", messages=0)
-    message = device(one, "r", **PERSISTENT[5]).message()
+    reader = device(one, "r", **PERSISTENT[5])
+    message = reader.message()
     assert message.payload == b"long" and 900 < message.properties["expiry"] < 1000
+    assert reader.message().payload == b"last"
 
 
 @pytest.mark.parametrize("persistent", [False, True])

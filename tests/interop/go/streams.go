@@ -35,6 +35,16 @@ func streams(url string) {
 	useBuckets(sure(nc.JetStream(nats.MaxWait(streamsWait))))
 }
 
+func fetchThree(consumer jetstream.Consumer, take func(jetstream.Msg)) {
+	batch := sure(consumer.Fetch(3))
+	for message := range batch.Messages() {
+		take(message)
+	}
+	if err := batch.Error(); err != nil {
+		fmt.Print(" fetch failed: ", err)
+	}
+}
+
 func useStream(js jetstream.JetStream) {
 	ctx, cancel := context.WithTimeout(context.Background(), 4*streamsWait)
 	defer cancel()
@@ -47,16 +57,14 @@ func useStream(js jetstream.JetStream) {
 
 	consumer := sure(stream.CreateOrUpdateConsumer(ctx, jetstream.ConsumerConfig{Durable: "c"}))
 	fmt.Print("pulled")
-	for message := range sure(consumer.Fetch(3)).Messages() {
+	fetchThree(consumer, func(message jetstream.Msg) {
 		fmt.Printf(" %s", sure(message.Data(), message.DoubleAck(ctx)))
-	}
+	})
 	fmt.Println("\nfloor", sure(consumer.Info(ctx)).AckFloor.Stream)
 
 	ordered := sure(stream.OrderedConsumer(ctx, jetstream.OrderedConsumerConfig{}))
 	fmt.Print("ordered")
-	for message := range sure(ordered.Fetch(3)).Messages() {
-		fmt.Printf(" %s", message.Data())
-	}
+	fetchThree(ordered, func(message jetstream.Msg) { fmt.Printf(" %s", message.Data()) })
 	fmt.Println()
 }
 
