@@ -38,7 +38,7 @@ def prepare(folder: pathlib.Path, build: pathlib.Path) -> None:
     if not reference:
         raise FileNotFoundError("nats-server is missing: run tools/install-interop")
     for target in (build / "martlet-server", build / "martlet", build / "bench/floor-relay",
-                   build / "bench/work-queue-load", ROOT / "bench", ROOT / "tests"):
+                   build / "bench/stream-floor", build / "bench/work-queue-load", ROOT / "bench", ROOT / "tests"):
         (folder / target.name).symlink_to(target.resolve(strict=True))
     (folder / "nats-server").symlink_to(reference)
     (folder / "always.conf").write_text('jetstream { store_dir: "store-a", sync_interval: always }\n')
@@ -78,7 +78,8 @@ def compare(comparison: Comparison, scale: float, folder: pathlib.Path) -> Any:
 
 
 def quote(report: Report, scale: float, folder: pathlib.Path) -> tuple[str, str]:
-    count = math.ceil(report.count * scale / 10_000) * 10_000
+    step = 10_000 if report.count >= 10_000 else 1  # messages, or rounds
+    count = math.ceil(report.count * scale / step) * step
     command = report.command.format(count=count, time=durations(scale), quick="" if scale >= 1 else " --quick")
     if "--neighbours-table" not in command:
         return command, output_of(shlex.split(command), folder)
