@@ -562,7 +562,7 @@ struct Options {
   std::string ports_file_dir;  // ports_file_dir
 
   // Engine (not in the reference).
-  int shards = 0;                           // shards; 0: one for each CPU that the process may use
+  int shards = 0;                           // shards; 0: by the CPUs and their quota
   IoBackend io_backend = IoBackend::kAuto;  // io_backend
   Profile profile = Profile::kBalanced;     // profile
   int64_t max_pending_total_bytes = 0;      // max_pending_total; 0: a quarter of the memory

@@ -83,7 +83,7 @@ constexpr Key<Config> kServerKeys[] = {
     {{"max_control_line"}, "size", "4KB", kHot, &ReadMaxControlLine,
      "Maximum length of a protocol line",
      {350, "MaxControlLine", &show::Of<&Options::max_control_line_bytes>}},
-    {{"max_connect_line"}, "size", "as max_control_line", kHot, &ReadMaxConnectLine,
+    {{"max_connect_line"}, "size", "as max_control_line; 64KB with an operator or a callout", kHot, &ReadMaxConnectLine,
      "Maximum length of a client's CONNECT line",
      {352, "MaxConnectLine", &show::Of<&Options::max_connect_line_bytes>}},
     {{"max_payload"}, "size", "1MB", kHot, &ReadMaxPayload,

@@ -77,7 +77,7 @@ constexpr Check kChecks[] = {
   {"mem.thp", host::CheckTransparentHugePages, kHostWide,
    "transparent huge pages only on request", "a page fault clears or compacts 2 MiB", {100, 10000}},
   {"mem.huge", CheckHugePagePool, kHostWide,
-   "16 reserved huge pages for each shard", "small pages cost 1 to 5 % more CPU time", {}},
+   "17 reserved huge pages for each shard", "small pages cost 1 to 5 % more CPU time", {}},
   {"mem.numa", CheckNumaMemory, kHostWide,
    "no NUMA balancing, 95 % of the memory local", "moving pages causes page faults", {1, 5}},
   {"mem.swap", CheckSwap, 0,
