@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "jetstream/headers.h"
+#include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -12,9 +14,12 @@ constexpr size_t kQuotedBytesMax = 128;
 
 }  // namespace
 
-const char* ActiveKeyFor(std::string_view client) {
-  // Quotes within other members are escaped, so only the member itself has this text.
-  return client.find(R"("lang":"java")") == client.npos ? kActiveKey : kActiveKeyForJava;
+const char* ActiveKeyFor(std::string_view request_headers) {
+  // An import can give the request a subject by which the client's server does not know it.
+  const std::string_view importer = HeaderOf(request_headers, kRequestInfoHeader);
+  const bool is_java = HeaderOf(request_headers, proto::kLanguageHeader) == "java" ||
+                       importer.find(R"("lang":"java")") != importer.npos;
+  return is_java ? kActiveKeyForJava : kActiveKey;
 }
 
 std::string CheckOwnKeys(const Metadata& metadata, std::initializer_list<std::string_view> known,

@@ -14,10 +14,9 @@ using Metadata = std::map<std::string, std::string>;
 inline constexpr const char* kActiveKey = "martlet.active";
 inline constexpr const char* kActiveKeyForJava = "_nats.martlet.active";
 
-/// The key that a client gets in CONSUMER.INFO; `client` is the JSON object that describes it, or
-/// empty. Java's `subscribe()` refuses an existing consumer whose metadata differs from that of its
-/// options, unless the keys begin with `_nats.`.
-const char* ActiveKeyFor(std::string_view client);
+/// The key that a client gets in CONSUMER.INFO. Java's `subscribe()` refuses an existing consumer
+/// whose metadata differs from that of its options, unless the keys begin with `_nats.`.
+const char* ActiveKeyFor(std::string_view request_headers);
 
 /// Names the first key of ours that would have no effect, or returns an empty text. Those that
 /// `stored` has pass, because earlier releases have accepted any; it may be null.

@@ -39,6 +39,9 @@ inline constexpr std::string_view kTraceHopHeader = "Nats-Trace-Hop";
 inline constexpr std::string_view kTraceDisabled = "trace disabled";  // a destination
 /// Names the client in a request to JetStream's API.
 inline constexpr std::string_view kClientHeader = "Martlet-Client";
+/// Names the language of its library where the answer depends on that. A hub passes it on, although
+/// it replaces the header above.
+inline constexpr std::string_view kLanguageHeader = "Martlet-Lang";
 
 /// The views point into the header block.
 struct TraceRequest {

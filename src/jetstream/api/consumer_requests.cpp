@@ -3,7 +3,6 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
-#include "jetstream/advisory.h"
 #include "jetstream/api/api.h"
 #include "jetstream/headers.h"
 #include "jetstream/own_metadata.h"
@@ -292,7 +291,7 @@ void ListConsumers(const ApiRequest& request, ApiAnswer& answer) {
 void ConsumerInfo(const ApiRequest& request, ApiAnswer& answer) {
   if (!request.IsEmpty()) return answer.Fail({10038, "expected an empty request payload"});
   if (Consumer* const consumer = ConsumerOf(request, answer))
-    consumer->WriteInfo(answer.json(), ActiveKeyFor(ClientOf(request.message)));
+    consumer->WriteInfo(answer.json(), ActiveKeyFor(request.message.headers));
 }
 
 void DeleteConsumer(const ApiRequest& request, ApiAnswer& answer) {

@@ -197,7 +197,9 @@ void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRe
 
 // False: the message takes the usual path.
 bool ClientPublisher::DeliverAudited(const Message& message) {
-  const std::optional<OwnedMessage> named = WithAuditHeader(message, client_);
+  std::optional<OwnedMessage> named = WithLanguageHeader(message, client_);
+  if (auto audited = WithAuditHeader(named ? named->view() : message, client_))
+    named = std::move(audited);
   if (named) Deliver(named->view(), context_.cache.Match(message.account, message.subject));
   return named.has_value();
 }

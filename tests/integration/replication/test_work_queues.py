@@ -6,6 +6,7 @@ import pytest
 
 from backups import back_up, restore
 from harness import expect_delivery, wait_for
+from leaf_nodes import Nodes
 from replicated import accounts
 from roaming_client import HOUR_NS, RoamingClient
 
@@ -110,6 +111,25 @@ def test_java_gets_the_active_features_under_a_key_that_it_does_not_compare(thre
         assert {key: value for key, value in shown.items() if not key.startswith("_nats.")} == FEATURES
     java.add_consumer("S", "c", metadata=shown)
     assert "_nats.martlet.active" not in three.app.consumer("S", "c")["config"]["metadata"]
+
+
+def test_java_is_also_known_behind_a_leaf_link(server_command):
+    def settings(domain):
+        return f'jetstream {{store_dir: "{{dir}}/js", domain: {domain}}}\n' + accounts()
+    nodes = Nodes(server_command)
+    try:
+        hub = nodes.hub(top=settings("hub"))
+        url = f"nats://app:app@127.0.0.1:{hub.leaf_port}"
+        leaf = nodes.node("leaf", top=settings("leaf"), remotes=[f'{{account: APP, url: "{url}"}}'])
+        for home, away in (hub, leaf), (leaf, hub):
+            app = RoamingClient([home])
+            app.add_stream("S", 1)
+            app.add_consumer("S", "c", metadata=FEATURES)
+            for lang, key in ("java", "_nats.martlet.active"), ("go", "martlet.active"):
+                shown = RoamingClient([away], prefix=f"$JS.{home.name}.API.", lang=lang).api("CONSUMER.INFO.S.c")
+                assert [one for one in shown["config"]["metadata"] if one.endswith("active")] == [key]
+    finally:
+        nodes.stop()
 
 
 def test_a_worker_can_write_only_to_the_dead_letters_of_its_consumer(new_cluster):
