@@ -71,10 +71,10 @@ absl::Status CopyReader::ReadAhead() {
   for (const Answer& answer : api_.AskAll(requests)) {
     if (from++ < next_) continue;  // an earlier answer has covered it
     if (is_over_link_ && absl::IsUnavailable(answer.status) && answer.error == 0) {
-      return absl::UnavailableError(absl::StrCat(
-          answer.status.message(), " from #", next_,
-          " on; a copy above three quarters of max_payload cannot cross a leaf link, so name a "
-          "server of its own domain with --from"));
+      return absl::UnavailableError(
+          absl::StrCat(answer.status.message(), " from #", next_,
+                       " on; the domain is away, or a copy above three quarters of max_payload has "
+                       "closed the leaf link. Then name a server of that domain with --from"));
     }
     if (!answer.status.ok() && answer.error != kMessageNotFound) return answer.status;
     if (!answer.status.ok()) {

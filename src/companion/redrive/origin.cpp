@@ -41,6 +41,7 @@ void Origin::Update(const Answer& info) {
   }
   const client::Members& stream = info.body;
   created_ = stream.Text("created");
+  domain_ = stream.Text("domain");
   max_msg_size_ = stream.Number("config.max_msg_size");
   subjects_ = stream.List("config.subjects");
   transformed_ = TransformedBy(stream);
@@ -105,6 +106,10 @@ absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
   ++messages_.used;
   bytes_.used += bytes;
   return absl::OkStatus();
+}
+
+bool Origin::HasSent(const Answer& ack) const {
+  return ack.body.Text("stream") == name_ && ack.body.Text("domain") == domain_;
 }
 
 absl::Status Origin::Because(const std::string& what) const {

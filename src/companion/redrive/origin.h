@@ -35,6 +35,10 @@ class Origin {
   /// Counts the message against the stream's limits, or returns why it must not be published.
   absl::Status Admit(const DeadLetter& letter, size_t body_bytes);
 
+  /// Whether this stream has sent the ack. A cluster's name also serves as a domain, so the one
+  /// that the user gave need not be the one in the ack.
+  bool HasSent(const Answer& ack) const;
+
   bool is_usable() const { return obstacle_.ok(); }
 
  private:
@@ -51,6 +55,7 @@ class Origin {
   int64_t max_payload_;
   absl::Status obstacle_;
   std::string created_;
+  std::string domain_;
   int64_t max_msg_size_ = 0;
   std::vector<std::string> subjects_;
   std::string transformed_;  // the filter of subjects that it changes; empty: none

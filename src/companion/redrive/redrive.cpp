@@ -199,9 +199,7 @@ absl::Status Run::Send(const std::vector<Admitted>& admitted,
     } else if (!ack.status.ok()) {
       tally_.Skipped(sequence,
                      absl::StrCat("refused for stream ", origin, ": ", ack.status.message()));
-    } else if (ack.body.Text("stream") != origin ||
-               (!options_.origin_domain.empty() &&
-                ack.body.Text("domain") != options_.origin_domain)) {
+    } else if (!origins_.at(origin).HasSent(ack)) {
       // A mapping of the account, or a stream in another domain, has taken the subject.
       tally_.Skipped(sequence, "stored by another stream than " + origin);
     } else {

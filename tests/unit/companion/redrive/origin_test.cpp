@@ -37,6 +37,19 @@ TEST(Origin, SomeStreamsTakeNothing) {
   EXPECT_EQ(VerdictOf(InfoOf(R"(,"no_ack":true)")), "stream S does not acknowledge messages");
 }
 
+TEST(Origin, KnowsItsAcksByItsOwnDomain) {
+  const auto answer = [](const char* text) {
+    return Answer{absl::OkStatus(), 0, *client::Members::Read(text)};
+  };
+  Origin origin("S");
+  origin.Update(answer(R"({"domain":"hub"})"));
+  EXPECT_TRUE(origin.HasSent(answer(R"({"stream":"S","domain":"hub"})")));
+  EXPECT_FALSE(origin.HasSent(answer(R"({"stream":"S"})")));
+  EXPECT_FALSE(origin.HasSent(answer(R"({"stream":"T","domain":"hub"})")));
+  origin.Update(answer("{}"));
+  EXPECT_TRUE(origin.HasSent(answer(R"({"stream":"S"})")));
+}
+
 TEST(Origin, KnowsTheLimitsForOneMessage) {
   Origin origin("S", 200);
   origin.Update(InfoOf(R"(,"max_msg_size":100)"));
