@@ -10,6 +10,7 @@
 #include "jetstream/api_error.h"
 #include "jetstream/headers.h"
 #include "json/writer.h"
+#include "session/gateway/gateway_context.h"
 #include "subject/cluster_scope.h"
 #include "subject/domain.h"
 #include "subject/subject.h"
@@ -121,10 +122,11 @@ void ApiRelay::TakeRequest(const delivery::Message& message, std::string_view he
   json.Member("server", std::string_view(context_.settings->info.server_name));
   // Where streams are put.
   json.Member("cluster", alias ? alias->domain : std::string_view(context_.settings->info.cluster));
-  if (!alias && !on_) {
+  if (!alias && !on_ && context_.gateway != nullptr) {
     json.Key("alts");
     json.BeginArray();
-    for (const std::string& domain : domains_) json.Value(domain);
+    for (const std::string& domain : context_.gateway->shared.reference_domains.All())
+      json.Value(domain);
     json.EndArray();
   }
   json.EndObject();

@@ -92,6 +92,7 @@ void Gateways::UpdateRelay() {
     if (link->interest() != nullptr && link->interest()->wants_system_api())
       domains.insert(subject::DomainOfCluster(link->role().cluster));
   }
+  context_->shared.reference_domains.Set(shard_.context().shard, domains);
   shard_.api_relay().SetDomains(std::move(domains));
 }
 

@@ -15,8 +15,6 @@ def stage(request):
         yield one
 
 
-@pytest.mark.known_failure("the first pull from another cluster overtakes the interest of its new consumer",
-                           match="fetch failed: nats: no responders")
 @pytest.mark.parametrize("name", ["cli", "go"])
 @pytest.mark.parametrize(("mix", "regions", "domain"), [
     ("MM-MM", ("east", "west"), ["west"]),
@@ -30,7 +28,6 @@ def test_clients_use_another_region(stage, built_client, name, mix, regions, dom
     east, west = start(stage, mix, only_in(*regions), entries=1).regions
     output = subprocess.run([*argv, f"nats://a:p@127.0.0.1:{east[-1].port}", *domain], check=True, text=True,
                             stdout=subprocess.PIPE, timeout=120).stdout
-    assert "fetch failed" not in output, output
     unable = ("bench",) if domain else UNABLE[name]
     assert output.splitlines() == [f"{step} {seen}" for step, seen in SEEN.items() if step not in unable]
     assert {"KV_K", "OBJ_O", "S"} <= set(Visitor(west[0]).names())

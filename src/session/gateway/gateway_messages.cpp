@@ -16,6 +16,8 @@
 namespace martlet::session {
 namespace {
 
+constexpr uint64_t kMatchAgainMs = 5;
+
 // Whether that cluster has announced this very filter.
 bool HasAnnounced(const std::string& cluster, subject::AccountId account, const std::string& filter,
                   ShardContext& context) {
@@ -130,33 +132,64 @@ inline bool GatewaySession::Publish(const Message& run, std::optional<std::strin
 void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId account,
                                       base::KeptMemory* memory) {
   op.reply = QualifiedReply(op.reply);
-  Message message = MessageOf(op, account, memory);
+  const Message message = MessageOf(op, account, memory);
   Count(message);
   if (!shares_plain_ && subject::IsClusterScoped(subject::WithoutGatewayPrefix(op.subject)))
     return context().stats.refused.Add();
   // It may come from a leaf node of that cluster, and the server behind a route could not tell.
   if (op.subject.starts_with("$SYS.REQ.SERVER.") && op.subject.ends_with(".UPGRADE"))
     return context().stats.refused.Add();
-  if (!shares_plain_ && subject::IsMqttCopy(op.subject)) message.reply = op.reply = {};
+  if (!shares_plain_ && subject::IsMqttCopy(op.subject)) op.reply = {};
   if (!own_domain_.empty() && IsAboutOwnOf(role_.cluster, message, context())) return;
+  PublishAdmitted(op, account, memory, true);
+}
+
+// True: the subject names this cluster's JetStream, and plain_subject_ is what it means here.
+bool GatewaySession::Unqualify(std::string_view subject) {
+  return !own_domain_.empty() &&
+         (subject::Unqualify(subject, own_domain_, plain_subject_) ||
+          subject::Unqualify(subject, context().options->jetstream.domain, plain_subject_));
+}
+
+void GatewaySession::PublishAdmitted(proto::RouteOp op, subject::AccountId account,
+                                     base::KeptMemory* memory, bool may_wait) {
+  Message message = MessageOf(op, account, memory);
+  subject::MatchCache::Memo memo;
+  if (Unqualify(op.subject)) {
+    message.subject = plain_subject_;
+    // An ack that waited could reach a later consumer of the same name.
+    if (may_wait && !op.subject.starts_with(subject::AckSubject::kRoot) &&
+        (unmatched_.Has(op.subject) ||
+         context().cache.MatchAgain(account, message.subject, memo).empty()) &&
+        unmatched_.Add(account, op, context().now_ns)) {
+      if (!unmatched_timer_.armed()) context().timers.Arm(unmatched_timer_, kMatchAgainMs);
+      return;
+    }
+  }
   const Source source = SourceOf(message, op.queues);
   ReplyRouter& replies = context().gateway->replies;
   std::optional<ReplyRouter::Request> request;
   if (ReplyRouter::IsSpecial(op.reply)) request.emplace(replies, message, op.reply);
   if (subject::HasGatewayPrefix(op.subject)) return replies.Return(message, source);
 
-  if (!own_domain_.empty() &&
-      (subject::Unqualify(op.subject, own_domain_, plain_subject_) ||
-       subject::Unqualify(op.subject, context().options->jetstream.domain, plain_subject_))) {
-    message.subject = plain_subject_;
-  }
   // It has come for the filter of the whole domain, which names no groups, and to no other cluster.
   const bool is_request = !own_domain_.empty() && message.subject.starts_with("$JS.API.");
-  subject::MatchCache::Memo memo;
   if (!Publish(message, is_request ? std::nullopt : std::optional(op.queues), source, memo) &&
       is_request) {
     AnswerNoResponders(message);
   }
+}
+
+void GatewaySession::OnUnmatchedTimer() {
+  unmatched_.Release(
+      context().now_ns,
+      [&](subject::AccountId account, std::string_view subject) {
+        return !Unqualify(subject) || !context().cache.Match(account, plain_subject_).empty();
+      },
+      [&](subject::AccountId account, const proto::RouteOp& op) {
+        PublishAdmitted(op, account, nullptr, false);
+      });
+  if (!unmatched_.empty()) context().timers.Arm(unmatched_timer_, kMatchAgainMs);
 }
 
 // The caller's server could not know that, for instance, the consumer of a pull is gone.

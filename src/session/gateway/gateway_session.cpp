@@ -97,7 +97,8 @@ void GatewaySession::Detach() {
   if (wanted_system_api) host_.Report(gateway::SystemApiWanted{id(), false});
   input_.unread().Clear();
   ReleaseHeld();
-  for (base::Timer* const timer : {&ping_timer_, &full_timer_, &rest_timer_}) timer->Disarm();
+  for (base::Timer* const timer : {&ping_timer_, &full_timer_, &rest_timer_, &unmatched_timer_})
+    timer->Disarm();
   ForgetRings();
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/events.h"
 #include "proto/route_parser.h"
 #include "proto/tls_facts.h"
+#include "session/gateway/unmatched_messages.h"
 #include "session/heartbeat.h"
 #include "session/intake.h"
 #include "session/peer.h"
@@ -123,6 +124,10 @@ class GatewaySession final : public delivery::GatewayRecipient {
                subject::MatchCache::Memo& memo);
   [[gnu::noinline]] void PublishInspected(proto::RouteOp op, subject::AccountId account,
                                           base::KeptMemory* memory);
+  bool Unqualify(std::string_view subject);
+  void PublishAdmitted(proto::RouteOp op, subject::AccountId account, base::KeptMemory* memory,
+                       bool may_wait);
+  void OnUnmatchedTimer();
   void AnswerNoResponders(const Message& request) const;
   std::string_view QualifiedReply(std::string_view reply);
 
@@ -136,6 +141,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   delivery::CarriedAccounts accounts_;
   Intake<proto::RouteParser> input_;
   std::string plain_subject_, qualified_reply_;  // of the message that is being published
+  UnmatchedMessages unmatched_;
 
   bool connect_came_ = false;
   bool is_registered_ = false;
@@ -145,6 +151,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   base::Timer ping_timer_ = base::Timer::Bind<&GatewaySession::OnPingTimer>(this);
   base::Timer full_timer_ = base::Timer::Bind<&GatewaySession::OnFullTimer>(this);
   base::Timer rest_timer_ = base::Timer::Bind<&GatewaySession::OnRested>(this);
+  base::Timer unmatched_timer_ = base::Timer::Bind<&GatewaySession::OnUnmatchedTimer>(this);
 };
 
 /// For the members of ShardCore::gateways.

@@ -127,18 +127,7 @@ def start(stage, mix, top=lambda region: with_streams(), **settings):
             if "store_dir" in members[0].top and (is_martlet(server) or is_martlet(members[0])):
                 with Visitor(server, members[0].region) as client:
                     client.ready()
-    for members in world.regions:
-        if "store_dir" in members[0].top and not any(map(is_martlet, members)):
-            wait_for_placement(members)
     return world
-
-
-def wait_for_placement(members):
-    """A new meta leader of nats-servers answers before it knows how much room its peers have."""
-    config = {"name": "PROBE", "num_replicas": len(members), "placement": {"cluster": members[0].region}}
-    with Visitor(members[0]) as client:
-        wait_for(lambda: "error" not in client.try_api("STREAM.CREATE.PROBE", **config), "room for a stream")
-        wait_for(lambda: client.try_api("STREAM.DELETE.PROBE") and "PROBE" not in client.names(), "its deletion")
 
 
 def is_martlet(server):

@@ -1,6 +1,7 @@
 """Each region has its own JetStream, which the others reach by its name. Some cases also run with nats-server."""
 import json
 import os
+import uuid
 
 import pytest
 
@@ -277,6 +278,21 @@ def test_a_region_without_streams_does_not_guess_between_two(stage, mix):
     assert Visitor(east, "west").names() == []
     Visitor(east, "west").add_stream("W", "w")
     assert Visitor(west).names() == ["W"]
+
+
+def test_a_pull_that_comes_before_its_consumer_is_served(stage):
+    east, west = start(stage, "M-MM", only_in("east", "west")).regions
+    owner, client = Visitor(west[0]), Visitor(east[0], "west")
+    owner.add_stream("S", "s", storage="memory")
+    owner.put("s")
+
+    def is_served():
+        name = uuid.uuid4().hex
+        create = {"stream_name": "S", "config": {"name": name}}
+        client.publish(f"{client.prefix}CONSUMER.CREATE.S.{name}", json.dumps(create).encode(), "unheard")
+        return status_of(client.ask(f"{client.prefix}CONSUMER.MSG.NEXT.S.{name}", b"1")) != "503"
+
+    wait_for(is_served, "a delivery")  # the creation can take longer than a pull waits
 
 
 def test_a_restricted_user_gains_nothing_by_a_domain(stage):

@@ -212,6 +212,37 @@ TEST_F(GatewayTest, ANatsServerReachesThisJetStreamOnlyByTheClustersName) {
             "RS- $G $JS.A.API.>\r\nRS- $G $JS.ACK.A._.*.*.*.*.*.*.*\r\nRS+ $G $JS.API.*\r\n");
 }
 
+TEST_F(GatewayTest, MessagesForThisJetStreamWaitForInterestThatIsOnItsWay) {
+  Gateway& link = Inbound("B", kOwnStreams);
+  Feed(link,
+       "RMSG $G $JS.A.API.$KV.b.k 1\r\n1\r\nRMSG $G $JS.ACK.A._.S.c.1.2.3.4.5 0\r\n\r\n"
+       "HMSG $G $JS.A.API.CONSUMER.MSG.NEXT.S.c in 12 13\r\nNATS/1.0\r\n\r\n1\r\n");
+  world().Advance(100);
+  Client& streams = world().Connect(1);
+  Feed(streams, "SUB $KV.b.> 1\r\nSUB $JS.API.CONSUMER.MSG.NEXT.S.c 2\r\nSUB $JS.ACK.> 3\r\n");
+  Feed(link, "RMSG $G $JS.A.API.$KV.b.k 1\r\n2\r\n");
+  world().Advance(10);
+  EXPECT_EQ(streams.Take(),
+            "MSG $KV.b.k 1 1\r\n1\r\nMSG $JS.API.CONSUMER.MSG.NEXT.S.c 2 in 1\r\n1\r\n"
+            "MSG $KV.b.k 1 1\r\n2\r\n");
+}
+
+TEST_F(GatewayTest, ARequestHasNoRespondersAfterItsWaitOrWithoutRoom) {
+  Gateway& out = Outbound("B");
+  Feed(out, "RS+ $G late\r\nRS+ $G surplus\r\n");
+  Gateway& link = Inbound("B", kOwnStreams);
+  for (size_t i = 0; i < UnmatchedMessages::kCountMax; ++i)
+    Feed(link, "RMSG $G $JS.A.API.CONSUMER.MSG.NEXT.S.c late 0\r\n\r\n");
+  Feed(link, "RMSG $G $JS.A.API.CONSUMER.MSG.NEXT.S.c surplus 0\r\n\r\n");
+  world().Advance(490);
+  EXPECT_EQ(out.Take(), "HMSG $G surplus 16 16\r\nNATS/1.0 503\r\n\r\n\r\n");
+  world().Advance(20);
+  const std::string one = "HMSG $G late 16 16\r\nNATS/1.0 503\r\n\r\n\r\n";
+  const std::string all = out.Take();
+  EXPECT_TRUE(all.starts_with(one)) << all;
+  EXPECT_EQ(all.size(), UnmatchedMessages::kCountMax * one.size());
+}
+
 TEST_F(GatewayTest, TheWrongDirectionClosesTheLink) {
   Gateway& in = Inbound("B");
   Gateway& out = Outbound("B");

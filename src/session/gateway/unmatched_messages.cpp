@@ -1,0 +1,52 @@
+#include "session/gateway/unmatched_messages.h"
+
+#include <utility>
+
+namespace martlet::session {
+
+bool UnmatchedMessages::Has(std::string_view subject) const {
+  return !empty() && subjects_.contains(absl::string_view(subject.data(), subject.size()));
+}
+
+bool UnmatchedMessages::Add(subject::AccountId account, const proto::RouteOp& op, uint64_t now_ns) {
+  if (waiting_.size() == kCountMax || bytes_ + op.argument.size() + op.payload.size() > kBytesMax)
+    return false;
+  Keep({.account = account,
+        .end_ns = now_ns + kWaitNs,
+        .header_bytes = op.header_bytes,
+        .subject = std::string(op.subject),
+        .reply = std::string(op.reply),
+        .queues = std::string(op.queues),
+        .header_size = std::string(op.header_size_text),
+        .size = std::string(op.size_text),
+        .line = std::string(op.payload) + "\r\n"});
+  return true;
+}
+
+void UnmatchedMessages::Release(uint64_t now_ns, IsWanted is_wanted, Publish publish) {
+  subjects_.clear();
+  bytes_ = 0;
+  for (Waiting& one : std::exchange(waiting_, {})) {
+    if (now_ns < one.end_ns && (Has(one.subject) || !is_wanted(one.account, one.subject))) {
+      Keep(std::move(one));
+      continue;
+    }
+    proto::RouteOp op;
+    op.subject = one.subject;
+    op.reply = one.reply;
+    op.queues = one.queues;
+    op.header_bytes = one.header_bytes;
+    op.header_size_text = one.header_size;
+    op.size_text = one.size;
+    op.payload = {one.line.data(), one.line.size() - 2};
+    publish(one.account, op);
+  }
+}
+
+void UnmatchedMessages::Keep(Waiting message) {
+  subjects_.insert(message.subject);
+  bytes_ += message.bytes();
+  waiting_.push_back(std::move(message));
+}
+
+}  // namespace martlet::session
