@@ -95,6 +95,7 @@ struct Server::Running {
         all_opened(shards),
         streams_loaded(shards - open),
         imported(shards),
+        resumed(shards),
         ended(shards + 1) {
     shared.wakers.resize(interconnect.members());
     shared.stats.resize(shards);
@@ -133,6 +134,7 @@ struct Server::Running {
   std::vector<shard::ShardHandover::Imported> kept;  // the same
   std::latch imported;
   std::latch committed{1};
+  std::latch resumed;  // a shard's first message may need what another restores after the commit
   std::latch ended;  // no loop goes while another thread could still wake it
   std::vector<std::thread> threads;
 };
@@ -474,6 +476,7 @@ void Server::RunShard(Running& running, unsigned id) {
     running.imported.count_down();
     running.committed.wait();
     shard.handover().FinishImport();
+    running.resumed.arrive_and_wait();
     if (failure.items_lost > 0)
       LOG_WARN(*log_, "Upgrade: shard %u has %s", id, failure.DescribeLosses().c_str());
     shard.Run();

@@ -16,7 +16,7 @@ foreach name, paths : gateway_programs
   endif
 endforeach
 if sanitizer == 'none'
-  test('long-gateways', python3, args: pytest + ['--full', gateway_programs['partitions']],
+  test('long-gateways', python3, args: pytest + ['--full', gateway_programs['partitions'], gateway_programs['operation']],
     env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 7200)
 endif
 

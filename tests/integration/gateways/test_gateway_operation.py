@@ -111,14 +111,15 @@ def test_a_refused_reload_keeps_the_links_and_shows_no_password(stage, connect):
 
 @pytest.mark.parametrize("tls", [False, True], ids=["plain", "tls"])
 @pytest.mark.parametrize("mix", mixes("MM-M", "MM-N"))
-def test_an_upgrade_keeps_the_links_and_loses_nothing(stage, connect, mix, tls):
+def test_an_upgrade_keeps_the_links_and_loses_nothing(stage, connect, mix, tls, full):
     world = stage.supercluster(mix, tls=tls, entries=1, each=lambda name: {"own_binary": name.startswith("east")})
     (entry, behind), (west,) = world.regions
     links = [server.link_ids() for server in world.servers]
     pairs = [(connect(source), connect(target).subscribe(f"old.{target}").subscribe(f"old.{target}", 2, "q"), target)
              for source, target in ((west, entry), (west, behind), (entry, west))]
     with traffic(connect, (entry, west), (west, entry), (behind, west), (west, behind)):
-        for server in (entry, behind, entry):
+        # A race between the shards at the end of the pause shows in about one upgrade of a hundred.
+        for server in (entry, behind, entry) * (150 if full else 1):
             upgrade(server)
     for asker, subscriber, target in pairs:
         asker.publish(f"old.{target}")
