@@ -120,8 +120,6 @@ COMPARISONS = [
 ]
 
 BOTH = "--server martlet-server --server nats-server"
-STREAM_BENCH = "/usr/bin/python3 bench/streams/stream_bench.py --server martlet-server"
-STREAM_PEERS = "--always --floor stream-floor"
 REPORTS = [
     Report("Rate sweep", "The production mix at fixed rates of published messages. Medians of three rounds.",
            "martlet bench sweep -a 'nats-server -c mix.conf' --name-a nats-server -b 'martlet-server -c mix.conf' "
@@ -166,19 +164,6 @@ REPORTS = [
         Highlight("publish, one at a time: CPU of all servers", "Three replicas, one at a time",
                   "CPU of all servers per message", False),
     )),
-    Report("Streams under `nats bench`", "Three replicas. The servers share the CPUs and one disk with their client, "
-           "which is on the stream's leader. A cell has medians of three rounds: the rate, the CPU time of all servers "
-           "for a message, and both relative to nats-server in the same round. A ratio can differ by a quarter between "
-           "two runs, because the machine's CPUs change their speed and its disk does not. `always` is "
-           "`sync_interval: always`. The floor only relays and syncs, on the thread that reads the clients. It "
-           "overwrites its file, which a disk can do faster than it fills new ones.",
-           f"{STREAM_BENCH} --replicas 3 {STREAM_PEERS} --only 'publish,|64 KiB|fetch|16 clients'"),
-    Report("A single server under `nats bench`", "The same with one server.",
-           f"{STREAM_BENCH} --replicas 1 {STREAM_PEERS} --only 'publish,|1 KiB|ordered|fetch|16 clients'"),
-    Report("Three replicas on tmpfs", "The same where a sync costs nothing.",
-           f"env TMPDIR=/dev/shm {STREAM_BENCH} --replicas 3 --only 'publish,|64 KiB|put, 16'"),
-    Report("A single server on tmpfs", "The same with one server.",
-           f"env TMPDIR=/dev/shm {STREAM_BENCH} --replicas 1 --only 'publish,|put, 16'"),
     Report("Accounts", "Server CPU time and memory. Messages have 128 bytes, and 1,000 are in flight. Each account "
            "imports a stream and a service, and has one connection. Medians of three rounds; for 10,000 accounts one "
            "run. The ratio is Martlet over nats-server.", f"/usr/bin/python3 bench/tenants/tenant_bench.py {BOTH}"),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures Martlet beside nats-server, then rewrites docs/results.md, its chart and the figures in the README.
 
-Takes 25 to 50 minutes and needs an idle machine. plan.py says what is measured.
+Takes about 45 minutes and needs an idle machine. plan.py says what is measured.
 """
 import argparse
 import contextlib
@@ -38,7 +38,7 @@ def prepare(folder: pathlib.Path, build: pathlib.Path) -> None:
     if not reference:
         raise FileNotFoundError("nats-server is missing: run tools/install-interop")
     for target in (build / "martlet-server", build / "martlet", build / "bench/floor-relay",
-                   build / "bench/stream-floor", build / "bench/work-queue-load", ROOT / "bench", ROOT / "tests"):
+                   build / "bench/work-queue-load", ROOT / "bench", ROOT / "tests"):
         (folder / target.name).symlink_to(target.resolve(strict=True))
     (folder / "nats-server").symlink_to(reference)
     (folder / "always.conf").write_text('jetstream { store_dir: "store-a", sync_interval: always }\n')
