@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures Martlet beside nats-server, then rewrites docs/results.md, its chart and the figures in the README.
 
-Takes about 50 minutes and needs an idle machine. plan.py says what is measured.
+Takes about an hour and needs an idle machine. plan.py says what is measured.
 """
 import argparse
 import contextlib
