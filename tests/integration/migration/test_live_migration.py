@@ -2,7 +2,6 @@
 import base64
 import contextlib
 import os
-import re
 import subprocess
 import threading
 
@@ -303,9 +302,9 @@ def test_no_promotion_with_writers_or_an_open_link(sides):
     with publisher(both.sources, "S.a"):
         wait_for(lambda: both.migrate("--allow-open-link") and both.new.count("S"), "a copy")
         assert "the link carries ordinary messages" in both.migrate("--promote", status=1)
-        output = both.migrate("--promote", "--allow-open-link", "--quiet", "20s", "--wait", "0s", status=1)
-        # Without a wait, a copy that lags while the disk holds up the writer too counts as standing still.
-        assert re.search("nothing was promoted: (stream S is in use on the source|1 stream made no progress)", output)
+        # Without a wait, a copy that lags while the disk holds up the writer too would count as standing still.
+        output = both.migrate("--promote", "--allow-open-link", "--quiet", "20s", "--wait", "5s", status=1)
+        assert "nothing was promoted: stream S is in use on the source" in output
     both.migrate("--allow-open-link")
     both.old.add_consumer("S", "worker")
     with both.running("--promote", "--allow-open-link", "--quiet", "1h", "--wait", "0s") as promotion:
