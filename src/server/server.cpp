@@ -135,7 +135,7 @@ struct Server::Running {
   std::latch imported;
   std::latch committed{1};
   std::latch resumed;  // a shard's first message may need what another restores after the commit
-  std::latch ended;  // no loop goes while another thread could still wake it
+  std::latch ended;    // no loop goes while another thread could still wake it
   std::vector<std::thread> threads;
 };
 
