@@ -8,6 +8,9 @@ from region_streams import Visitor, only_in, start
 from superclusters import Stage
 from test_stream_clients import SEEN, UNABLE
 
+AT_NATS_SERVERS = pytest.mark.known_failure("a pull overtakes the interest of a nats-server's new consumer",
+                                            match="fetch failed: nats: no responders")
+
 
 @pytest.fixture
 def stage(request):
@@ -18,16 +21,17 @@ def stage(request):
 @pytest.mark.parametrize("name", ["cli", "go"])
 @pytest.mark.parametrize(("mix", "regions", "domain"), [
     ("MM-MM", ("east", "west"), ["west"]),
-    ("MM-NN", ("east", "west"), ["west"]),
+    pytest.param("MM-NN", ("east", "west"), ["west"], marks=AT_NATS_SERVERS),
     ("NN-MM", ("east", "west"), ["west"]),
     ("MM-M", ("west",), []),
-    ("MM-NN", ("west",), []),
+    pytest.param("MM-NN", ("west",), [], marks=AT_NATS_SERVERS),
 ], ids=str)
 def test_clients_use_another_region(stage, built_client, name, mix, regions, domain):
     argv = built_client(name).streams_argv()
     east, west = start(stage, mix, only_in(*regions), entries=1).regions
     output = subprocess.run([*argv, f"nats://a:p@127.0.0.1:{east[-1].port}", *domain], check=True, text=True,
                             stdout=subprocess.PIPE, timeout=120).stdout
+    assert "fetch failed" not in output, output
     unable = ("bench",) if domain else UNABLE[name]
     assert output.splitlines() == [f"{step} {seen}" for step, seen in SEEN.items() if step not in unable]
     assert {"KV_K", "OBJ_O", "S"} <= set(Visitor(west[0]).names())
