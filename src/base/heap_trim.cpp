@@ -63,6 +63,9 @@ void TrimHeap() {
     return;
   }
 #if defined(__GLIBC__)
+  // Beside another allocator, preloaded or a sanitizer's, the first call sets up glibc's own heap.
+  // That is not thread-safe, so other threads wait for it here.
+  [[maybe_unused]] static const int kFirstResult = malloc_trim(0);
   malloc_trim(0);
 #endif
 }

@@ -1,11 +1,13 @@
 // Built twice: with the system's allocator, and with mimalloc where there is one.
 #include "base/heap_trim.h"
 
+#include <atomic>
 #include <cstdlib>
 #include <fstream>
 #include <memory>
 #include <string_view>
 #include <sys/resource.h>
+#include <thread>
 #include <unistd.h>
 #include <vector>
 
@@ -52,6 +54,25 @@ TEST(HeapTrim, WhatWasFreedGoesBackToTheSystemUnlessAGuestAsks) {
   TrimHeap();
   EXPECT_LT(ResidentBytes() + kBytes * 3 / 4, full);
 }
+
+#if defined(__SANITIZE_ADDRESS__)  // glibc's allocator is unused, so each child finds it not set up
+TEST(HeapTrimDeathTest, TwoThreadsMayBeTheFirstToTrim) {
+  const auto trim_in_both = [] {
+    std::atomic<int> ready = 0;
+    const auto trim = [&ready] {
+      ++ready;
+      while (ready < 2) std::this_thread::yield();
+      TrimHeap();
+    };
+    std::thread other(trim);
+    trim();
+    other.join();
+    std::_Exit(0);
+  };
+  for (int round = 0; round < 500; ++round)
+    ASSERT_EXIT(trim_in_both(), testing::ExitedWithCode(0), "");
+}
+#endif
 
 // A server at its limit goes on: the trim's own blocks are no reason to end.
 TEST(HeapTrimDeathTest, WorksWithoutMemoryToSpare) {
