@@ -31,6 +31,11 @@ def wait_for_connections(member, count):
     wait_for(lambda: member.log(since_start=True).count(CREATED) >= count, lambda: member.log()[-2000:])
 
 
+def created(cluster):
+    """For each member. Two that have dialed each other's route at once can have two connections on a shard."""
+    return [member.log().count(CREATED) for member in cluster.members]
+
+
 def route_port(member):
     return int(re.search(r"name: C, listen: 127.0.0.1:(\d+)", member.base)[1])
 
@@ -87,13 +92,14 @@ def test_they_carry_the_frames(cluster):
     b"\xff" + record(LOGIN, b""),
 ])
 def test_a_stranger_is_closed_and_hurts_nobody(cluster, sent):
+    at_first = created(cluster)
     with cluster.load("S") as acked:
         for member in cluster.members:
             with socket.create_connection(("127.0.0.1", route_port(member)), timeout=PATIENCE_SECONDS) as connection:
                 connection.sendall(sent)
                 assert record(2, b"") not in read_all(connection)
     cluster.check_copy("S", acked)
-    assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
+    assert created(cluster) == at_first
 
 
 def test_they_return_after_a_pause_and_a_kill(cluster):
@@ -115,6 +121,7 @@ def test_they_return_after_a_pause_and_a_kill(cluster):
 @pytest.mark.parametrize("route_keys", ["", TLS], ids=["plain", "TLS"])
 def test_they_stay_through_upgrades(new_cluster, route_keys):
     cluster = connected(new_cluster, route_keys=route_keys)
+    at_first = created(cluster)
     with cluster.load("S") as acked:
         for member in cluster.members * 2:
             upgrade(member)
@@ -125,7 +132,7 @@ def test_they_stay_through_upgrades(new_cluster, route_keys):
     before = bytes_received(cluster, follower)
     cluster.app.fill("S", 20, 100_000)
     wait_for(lambda: bytes_received(cluster, follower) >= before + 2_000_000, "the messages")
-    assert [member.log().count(CREATED) for member in cluster.members] == [3, 3, 2]
+    assert created(cluster) == at_first
     for member in cluster.members:
         assert member.json("/jsz")["meta_cluster"]["dropped_frames"]["malformed"] == 0
 

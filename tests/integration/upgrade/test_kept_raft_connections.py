@@ -25,15 +25,16 @@ def cluster(server_command, backend):
 
 def test_they_stay_in_a_rollback_and_return_after_a_downgrade(cluster, fault):
     first = cluster.members[0]
-    wait_for(lambda: created(first) == 2, first.log)
+    wait_for(lambda: min(map(created, cluster.members)) >= 2, first.log)
     cluster.app.add_stream("S")
+    before = created(first)  # two members that have dialed each other's route at once can have two
     with cluster.load("S") as acked:
         for change in (lambda one: roll_back(one, fault), upgrade):
             change(first)
             cluster.wait_until_healthy()
-        assert created(first) == 2
+        assert created(first) == before
         install_without_features(first)
         upgrade(first)
-        wait_for(lambda: created(first) == 4, first.log)
+        wait_for(lambda: created(first) == before + 2, first.log)
         cluster.wait_until_healthy()
     cluster.check_copies("S", acked)
