@@ -42,6 +42,10 @@ std::vector<redrive::Answer> RedriveApi::AskAll(const std::vector<redrive::Reque
   Exchange exchange = {requests, std::exchange(number_, number_ + count),
                        std::vector<redrive::Answer>(count, {absl::UnavailableError("no answer")}),
                        std::vector<bool>(count)};
+  if (std::ranges::any_of(requests, &redrive::Request::is_message)) {
+    first_message_ = exchange.first_number;
+    further_.assign(count, {});
+  }
   uint64_t progress_ns = base::MonotonicNanoseconds();
   for (size_t open = count, window = count; open > 0;) {
     const absl::Status failure = Attempt(exchange, window);
@@ -121,13 +125,21 @@ absl::Status RedriveApi::Await(Exchange& exchange) {
   return is_alive ? ended->lost() : flushed;
 }
 
-void RedriveApi::Take(const Received& reply, Exchange& exchange) const {
+void RedriveApi::Take(const Received& reply, Exchange& exchange) {
+  constexpr size_t kFurtherMax = 16;
   const std::string& subject = reply.subject;
   uint64_t number = UINT64_MAX;
   std::from_chars(subject.data() + std::min(inbox_.size(), subject.size()),
                   subject.data() + subject.size(), number);
   const uint64_t index = number - exchange.first_number;
-  if (index >= exchange.requests.size()) return;  // of an earlier exchange
+  const bool is_present = index < exchange.requests.size();  // else of an earlier exchange
+  if (const uint64_t message = number - first_message_;
+      message < further_.size() && !(is_present && exchange.IsOpen(index))) {
+    std::optional<redrive::Answer> answer = redrive::ReadAnswer(reply.payload);
+    if (answer && !absl::IsUnavailable(answer->status) && further_[message].size() < kFurtherMax)
+      further_[message].push_back(*std::move(answer));
+  }
+  if (!is_present) return;
   if (reply.payload.empty() && FindHeader(reply.headers, "Status") == "503") {
     exchange.Settle(
         index, {absl::UnavailableError("no responders; is JetStream enabled for this account?")});

@@ -26,6 +26,9 @@ class RedriveApi final : public redrive::Api {
   absl::Status Connect();
 
   std::vector<redrive::Answer> AskAll(const std::vector<redrive::Request>& requests) override;
+  std::vector<std::vector<redrive::Answer>> TakeFurtherAnswers() override {
+    return std::exchange(further_, {});
+  }
   bool IsInterrupted() override;
   int64_t max_payload() const override { return max_payload_; }
   std::string domain() const override { return domain_; }
@@ -45,13 +48,15 @@ class RedriveApi final : public redrive::Api {
 
   absl::Status Attempt(Exchange& exchange, size_t window);
   absl::Status Await(Exchange& exchange);
-  void Take(const Received& reply, Exchange& exchange) const;
+  void Take(const Received& reply, Exchange& exchange);
 
   const ConnectionFlags flags_;
   const std::chrono::nanoseconds wait_;
   std::unique_ptr<Session> session_;
-  std::string inbox_;    // with its last dot
-  uint64_t number_ = 0;  // the next subject in the inbox
+  std::string inbox_;           // with its last dot
+  uint64_t number_ = 0;         // the next subject in the inbox
+  uint64_t first_message_ = 0;  // the subject of the first of `further_`
+  std::vector<std::vector<redrive::Answer>> further_;
   int64_t max_payload_ = 0;
   std::string domain_;
   bool& is_interrupted_;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <absl/strings/str_cat.h>
+
 #include "subject/subject.h"
 
 namespace martlet::redrive {
@@ -42,6 +44,7 @@ void Origin::Update(const Answer& info) {
   const client::Members& stream = info.body;
   created_ = stream.Text("created");
   domain_ = stream.Text("domain");
+  last_sequence_ = stream.Number("state.last_seq");
   max_msg_size_ = stream.Number("config.max_msg_size");
   subjects_ = stream.List("config.subjects");
   transformed_ = TransformedBy(stream);
@@ -108,8 +111,25 @@ absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
   return absl::OkStatus();
 }
 
-bool Origin::HasSent(const Answer& ack) const {
-  return ack.body.Text("stream") == name_ && ack.body.Text("domain") == domain_;
+absl::StatusOr<const Answer*> Origin::FindAck(const std::vector<Answer>& answers,
+                                              const Answer& info) const {
+  const auto is_refusal = [](const Answer& one) { return !one.status.ok(); };
+  if (const auto refusal = std::ranges::find_if(answers, is_refusal); refusal != answers.end()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        std::ranges::all_of(answers, is_refusal) ? "refused for stream " + name_
+                                                 : "one of several streams on its subject refused",
+        ": ", refusal->status.message()));
+  }
+  for (const Answer& ack : answers) {
+    const int64_t sequence = ack.body.Number("seq");
+    if (ack.body.Text("stream") == name_ && ack.body.Text("domain") == domain_ &&
+        (sequence > last_sequence_ || ack.body.IsTrue("duplicate")) &&
+        sequence <= info.body.Number("state.last_seq")) {
+      return &ack;
+    }
+  }
+  // A mapping of the account, or a stream in another domain, has taken the subject.
+  return absl::FailedPreconditionError("stored by another stream than " + name_);
 }
 
 absl::Status Origin::Because(const std::string& what) const {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <absl/status/status.h>
+#include <absl/status/statusor.h>
 
 #include "companion/redrive/answer.h"
 #include "companion/redrive/dead_letter.h"
@@ -35,9 +36,11 @@ class Origin {
   /// Counts the message against the stream's limits, or returns why it must not be published.
   absl::Status Admit(const DeadLetter& letter, size_t body_bytes);
 
-  /// Whether this stream has sent the ack. A cluster's name also serves as a domain, so the one
-  /// that the user gave need not be the one in the ack.
-  bool HasSent(const Answer& ack) const;
+  /// The ack that shows that this stream has a message, among all answers to it. `info` is an
+  /// answer to STREAM.INFO from after them. A namesake in another cluster gives acks that look the
+  /// same, so its sequence must fit, and any refusal may be this stream's.
+  absl::StatusOr<const Answer*> FindAck(const std::vector<Answer>& answers,
+                                        const Answer& info) const;
 
   bool is_usable() const { return obstacle_.ok(); }
 
@@ -55,7 +58,8 @@ class Origin {
   int64_t max_payload_;
   absl::Status obstacle_;
   std::string created_;
-  std::string domain_;
+  std::string domain_;  // in its acks; the user may have given a cluster's name instead
+  int64_t last_sequence_ = 0;
   int64_t max_msg_size_ = 0;
   std::vector<std::string> subjects_;
   std::string transformed_;  // the filter of subjects that it changes; empty: none

@@ -148,7 +148,10 @@ absl::Status Run::Handle(std::vector<Copy> copies) {
                                   ")"));
     } else {
       admitted.push_back({copy.sequence, letter->stream});
-      messages.push_back({letter->subject, std::move(copy.body), letter->headers});
+      messages.push_back({.subject = letter->subject,
+                          .body = std::move(copy.body),
+                          .headers = letter->headers,
+                          .is_message = true});
     }
   }
   return Send(admitted, messages);
@@ -186,27 +189,38 @@ void Run::ListConsumers(const std::string& stream, Origin& origin) {
 
 absl::Status Run::Send(const std::vector<Admitted>& admitted,
                        const std::vector<Request>& messages) {
+  if (messages.empty()) return absl::OkStatus();
   const std::vector<Answer> acks = origin_api_.AskAll(messages);
+  // If a namesake has answered first, the origin's own answer arrives while these are awaited.
+  std::map<std::string, Answer> infos;
+  for (size_t i = 0; i < acks.size(); ++i) {
+    const std::string& origin = admitted[i].origin;
+    if (!acks[i].status.ok() || infos.contains(origin)) continue;
+    infos[origin] =
+        origin_api_.AskAll({{ApiSubject(options_.origin_domain, "STREAM.INFO", origin)}}).front();
+  }
+  std::vector<std::vector<Answer>> answers = origin_api_.TakeFurtherAnswers();
   std::vector<uint64_t> stored;
   absl::Status unanswered;
   for (size_t i = 0; i < acks.size(); ++i) {
     const auto& [sequence, origin] = admitted[i];
-    const Answer& ack = acks[i];
-    if (absl::IsUnavailable(ack.status)) {
+    const Answer& info = infos[origin];
+    if (const absl::Status& status = acks[i].status.ok() ? info.status : acks[i].status;
+        absl::IsUnavailable(status)) {
       unanswered.Update(Within(absl::StrCat("stream ", origin, " has not acknowledged #", sequence,
                                             "; run the command again"),
-                               ack.status));
-    } else if (!ack.status.ok()) {
-      tally_.Skipped(sequence,
-                     absl::StrCat("refused for stream ", origin, ": ", ack.status.message()));
-    } else if (!origins_.at(origin).HasSent(ack)) {
-      // A mapping of the account, or a stream in another domain, has taken the subject.
-      tally_.Skipped(sequence, "stored by another stream than " + origin);
-    } else {
-      tally_.Sent(origin, static_cast<uint64_t>(ack.body.Number("seq")),
-                  ack.body.IsTrue("duplicate"));
-      stored.push_back(sequence);
+                               status));
+      continue;
     }
+    answers[i].insert(answers[i].begin(), acks[i]);
+    const absl::StatusOr<const Answer*> ack = origins_.at(origin).FindAck(answers[i], info);
+    if (!ack.ok()) {
+      tally_.Skipped(sequence, std::string(ack.status().message()));
+      continue;
+    }
+    tally_.Sent(origin, static_cast<uint64_t>((*ack)->body.Number("seq")),
+                (*ack)->body.IsTrue("duplicate"));
+    stored.push_back(sequence);
   }
   absl::Status status = Delete(std::move(stored));
   status.Update(unanswered);

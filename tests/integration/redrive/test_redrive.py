@@ -8,8 +8,10 @@ import pytest
 
 from harness import PATIENCE_SECONDS, expect_delivery, wait_for
 from leaf_nodes import Nodes
+from region_streams import Visitor, start
 from replicated import Cluster, accounts
 from roaming_client import HOUR_NS, RoamingClient
+from superclusters import Stage
 from tcp_relay import Relay
 
 USERS = """{user: keeper, password: keeper, permissions: {publish: {deny: '$JS.API.STREAM.MSG.DELETE.>'}}}
@@ -199,6 +201,27 @@ def test_copies_in_another_account_go_to_their_origin_and_not_to_its_namesake(ma
     source = f"other:other@127.0.0.1:{one.port}"
     assert subprocess.call(command(martlet, [one], "DEAD", "--from", source), timeout=PATIENCE_SECONDS) == 0
     assert (app.messages("S"), count(other, "S"), count(other, "DEAD")) == ({2: b"one"}, 0, 0)
+
+
+def test_a_namesake_in_another_cluster_deletes_no_copy_that_the_origin_has_refused(request, martlet):
+    """From the second run on, its ack is a duplicate with a sequence that the origin has too."""
+    with Stage(request) as stage:
+        (east,), (west,) = start(stage, "M-M").regions
+        home, away = Visitor(west), Visitor(east)
+        home.add_stream("DEAD", "$DLQ.>")
+        home.add_stream("S", "S.>", discard="new", discard_new_per_subject=True, max_msgs_per_subject=1)
+        home.put("S.a")
+        away.add_stream("S", "S.>", storage="memory")
+        subject, headers = copy_of("S.a")
+        home.insist(subject, b"refused", headers)
+        wait_for(lambda: away.publish("S.b", b"") or home.count("S") == 2, "the interest of the origin")
+        away.api("STREAM.DELETE.S")
+        away.add_stream("S", "S.>", storage="memory")
+        for _ in range(5):
+            done = subprocess.run([*martlet, "stream", "redrive", "-s", f"nats://a:p@127.0.0.1:{east.port}", "DEAD",
+                                   "--js-domain", "west"], capture_output=True, text=True, check=False,
+                                  timeout=4 * PATIENCE_SECONDS)
+            assert (done.returncode, home.count("DEAD")) == (2, 1), done.stdout + done.stderr
 
 
 def test_a_large_copy_is_not_asked_for_again_over_a_leaf_link(martlet, server_command):

@@ -37,17 +37,25 @@ TEST(Origin, SomeStreamsTakeNothing) {
   EXPECT_EQ(VerdictOf(InfoOf(R"(,"no_ack":true)")), "stream S does not acknowledge messages");
 }
 
-TEST(Origin, KnowsItsAcksByItsOwnDomain) {
+TEST(Origin, KnowsItsAcksByItsOwnDomainAndSequences) {
   const auto answer = [](const char* text) {
     return Answer{absl::OkStatus(), 0, *client::Members::Read(text)};
   };
   Origin origin("S");
+  const Answer after = answer(R"({"state":{"last_seq":6}})");
+  const auto is_own = [&](const char* ack) { return origin.FindAck({answer(ack)}, after).ok(); };
   origin.Update(answer(R"({"domain":"hub"})"));
-  EXPECT_TRUE(origin.HasSent(answer(R"({"stream":"S","domain":"hub"})")));
-  EXPECT_FALSE(origin.HasSent(answer(R"({"stream":"S"})")));
-  EXPECT_FALSE(origin.HasSent(answer(R"({"stream":"T","domain":"hub"})")));
-  origin.Update(answer("{}"));
-  EXPECT_TRUE(origin.HasSent(answer(R"({"stream":"S"})")));
+  EXPECT_TRUE(is_own(R"({"stream":"S","domain":"hub","seq":1})"));
+  EXPECT_FALSE(is_own(R"({"stream":"S","seq":1})"));
+  EXPECT_FALSE(is_own(R"({"stream":"T","domain":"hub","seq":1})"));
+  origin.Update(answer(R"({"state":{"last_seq":5}})"));
+  EXPECT_TRUE(is_own(R"({"stream":"S","seq":6})"));
+  EXPECT_TRUE(is_own(R"({"stream":"S","seq":5,"duplicate":true})"));
+  EXPECT_FALSE(is_own(R"({"stream":"S","seq":5})"));
+  EXPECT_FALSE(is_own(R"({"stream":"S","seq":7})"));
+  const std::vector both = {answer(R"({"stream":"S","seq":90})"),
+                            answer(R"({"stream":"S","seq":6})")};
+  EXPECT_EQ(origin.FindAck(both, after).value_or(nullptr), &both[1]);
 }
 
 TEST(Origin, KnowsTheLimitsForOneMessage) {
