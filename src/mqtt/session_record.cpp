@@ -23,6 +23,8 @@ void WriteWill(const Will& will, json::Writer& json) {
   json.OptionalMember("qos", will.qos);
   json.OptionalMember("retain", will.retain);
   json.OptionalMember("delay", will.delay_s);
+  json.OptionalMember("user", will.user);
+  json.OptionalMember("server", will.server);
   json.EndObject();
 }
 
@@ -108,6 +110,8 @@ std::optional<Will> ReadWill(const json::Value& object) {
     if (name == "qos") will.qos = Clamped<uint8_t>(value, 2);
     if (name == "retain") will.retain = value.boolean;
     if (name == "delay") will.delay_s = Clamped<uint32_t>(value, kNever);
+    if (name == "user") will.user = value.text;
+    if (name == "server") will.server = value.text;
   });
   return IsOneWord(will.subject) ? std::optional(std::move(will)) : std::nullopt;
 }

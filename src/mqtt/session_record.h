@@ -26,6 +26,9 @@ struct Will {
   uint8_t qos = 0;
   bool retain = false;
   uint32_t delay_s = 0;
+  // For a retained one: its user, and the hash of the server that knows that user.
+  std::string user = {};
+  std::string server = {};
 };
 
 /// A durable consumer of a session.
