@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "base/timer_wheel.h"
 #include "handover/fields.h"
@@ -59,6 +62,15 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   /// The session went on elsewhere, or was given up, while this server was cut off. Its will would
   /// be too late now.
   void OnLost();
+  /// JetStream has deleted a consumer that is named after this client id.
+  void OnConsumerDeleted(std::string_view name) {
+    // The session may have been discarded elsewhere, and then nothing must be created for it.
+    if (client_ != nullptr && restart_feed_ != nullptr && restart_feed_(name)) store_.Reload();
+  }
+  /// It returns whether the client uses that consumer.
+  void set_restart_feed(std::function<bool(std::string_view)> restart) {
+    restart_feed_ = std::move(restart);
+  }
 
   MqttAccount& account() const { return account_; }
   uint64_t number() const { return number_; }
@@ -101,6 +113,7 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   std::optional<mqtt::Will> will_;  // that waits for the last save
   bool is_will_delivered_ = false;
   uint64_t will_until_ms_ = UINT64_MAX;  // then a successor stops waiting for it
+  std::function<bool(std::string_view)> restart_feed_;
   SessionStore store_;
   StoreQueue writes_{account_, this};
   MqttBus::Inbox presence_;
