@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "accounts/stream_access.h"
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "delivery/import_host.h"
@@ -185,6 +186,8 @@ std::string_view ServiceImports::RemoteSubject(const accounts::Link& link, const
   if (!remote.starts_with('$')) return remote;
   auto alias = subject::ParseDomainAlias(remote);
   if (!alias || !leaf::IsOwnDomain(*core_.options, alias->domain)) return remote;
+  const accounts::Version* const exporter = core_.versions.Find(link.exporter());
+  if (accounts::IsDomainElsewhere(exporter, *core_.options, alias->domain)) return remote;
   return frame.mapped = std::move(alias->subject);
 }
 

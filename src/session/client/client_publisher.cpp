@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "accounts/stream_access.h"
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "leaf/domains.h"
@@ -238,7 +239,9 @@ bool ClientPublisher::TakeDomainAlias(const Message& message) {
   }
   Message mapped = message;
   mapped.subject = alias->subject;
-  if (Admit(mapped, !denied && (client_.HasPublishPermission(mapped.subject) ||
+  if (accounts::IsDomainElsewhere(context_.versions.Find(message.account), options, alias->domain))
+    mapped.subject = message.subject;
+  if (Admit(mapped, !denied && (client_.HasPublishPermission(alias->subject) ||
                                 client_.HasPublishPermission(message.subject))) &&
       !DeliverAudited(mapped)) {
     Deliver(mapped, context_.cache.Match(mapped.account, mapped.subject));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "accounts/stream_access.h"
 #include "base/go_text.h"
 #include "delivery/request_info.h"
 #include "leaf/domains.h"
@@ -110,7 +111,9 @@ void LeafPublisher::PublishInspected(Message message) {
       return client_.Log(base::LogLevel::kError,
                          "Publish Violation - Subject " + base::GoQuote(alias->subject));
     }
-    message.subject = alias->subject;
+    const accounts::Version* const version = context_.versions.Find(role_.account);
+    if (!accounts::IsDomainElsewhere(version, *context_.options, alias->domain))
+      message.subject = alias->subject;
   }
   // The peer knows neither the groups behind the alias nor the relay for another cluster.
   if (alias && queues_ && queues_->empty() &&
