@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
@@ -133,6 +134,12 @@ mqtt::Fault MqttClient::Execute(const mqtt::Packet& packet) {
   if (packet.type() == PacketType::kSubscribe || packet.type() == PacketType::kUnsubscribe) {
     mqtt::Subscribe request;
     if (const mqtt::Fault fault = Decode(packet, version_, request)) return fault;
+    if (packet_bytes_max_ < packet.bytes.size() &&
+        mqtt::EncodeSuback(version_, PacketType::kSuback, request.packet_id,
+                           std::vector<Reason>(request.entries.size()))
+                .size() > packet_bytes_max_) {
+      return {Reason::kPacketTooLarge, "its maximum packet size is below that of the answer"};
+    }
     parts_->subscriber.OnRequest(packet.type(), request);
     parts_->publisher.set_marks_origin(parts_->subscriber.has_no_local());
     return {};
