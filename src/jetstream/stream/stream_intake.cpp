@@ -12,6 +12,7 @@
 #include "jetstream/stream/stream.h"
 #include "json/reader.h"
 #include "json/writer.h"
+#include "proto/trace_headers.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -35,6 +36,11 @@ std::string ImportedBatchReply(std::string_view headers) {
     if (name == "reply" && value.text.ends_with(kFastBatchSuffix)) reply = value.text;
   });
   return reply;
+}
+
+// The tracer has disabled the destination, without which the other header does not count.
+bool IsTraceOnly(std::string_view headers) {
+  return proto::IsProbe(proto::WithHeader(headers, proto::kTraceDestHeader, "any"));
 }
 
 }  // namespace
@@ -113,7 +119,13 @@ void StreamIntake::OnPublish(const Incoming& message) {
 proto::StreamTrial StreamIntake::Try(const Incoming& message) {
   proto::StreamTrial trial = {.stream = config_.name,
                               .subject = std::string(writer_.StoredSubject(message.subject))};
-  trial.error = writer_.Try(StoredHeaders(message.headers), trial.subject, message.body);
+  const bool is_in_batch =
+      message.reply.ends_with(kFastBatchSuffix) ||
+      (message.is_imported() && !ImportedBatchReply(message.headers).empty()) ||
+      (config_.allow_atomic && !HeaderOf(message.headers, "Nats-Batch-Id").empty());
+  trial.error = is_in_batch && IsTraceOnly(message.headers)
+                    ? "batch publish does not support trace-only messages"
+                    : writer_.Try(StoredHeaders(message.headers), trial.subject, message.body);
   trial.no_interest = trial.error.empty() && config_.retention == Retention::kInterest &&
                       !stream_.consumers().HasInterest(trial.subject);
   return trial;
