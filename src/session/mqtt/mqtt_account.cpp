@@ -105,6 +105,12 @@ void MqttAccount::AddSession(MqttSession& session, bool announces) {
                [this](const BusMessage& message) { OnConnectNotice(message); });
     bus().Open(save_notices_, id_, any + "SP.*.*",
                [this](const BusMessage& message) { OnSaveNotice(message); });
+    const std::string deleted = "$JS.EVENT.ADVISORY.CONSUMER.DELETED.";
+    const auto on_deleted = [this](const BusMessage& message) { OnConsumerDeleted(message); };
+    bus().Open(deleted_consumers_, id_, deleted + std::string(mqtt::kMessageStream) + ".*",
+               on_deleted);
+    bus().Open(deleted_release_consumers_, id_, deleted + std::string(mqtt::kReleaseStream) + ".*",
+               on_deleted);
   }
   MqttSession*& place = sessions_[session.hash()];
   if (MqttSession* const before = std::exchange(place, &session)) before->OnTakeover(false);
@@ -144,6 +150,15 @@ void MqttAccount::OnSaveNotice(const BusMessage& message) {
   const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
   if (reply.ok() && !IsOfOtherDomain(reply))
     session->OnSavedElsewhere(reply.sequence, /*was_announced=*/NumberIn(subject.second) != 0);
+}
+
+void MqttAccount::OnConsumerDeleted(const BusMessage& advisory) {
+  const std::string_view name = advisory.subject.substr(advisory.subject.rfind('.') + 1);
+  std::string_view own = name;
+  if (own.starts_with(mqtt::kReleaseConsumerPrefix))
+    own.remove_prefix(mqtt::kReleaseConsumerPrefix.size());
+  if (MqttSession* const session = FindSession(own.substr(0, own.find('_'))))
+    session->OnConsumerDeleted(name);
 }
 
 void MqttAccount::TellLost(std::string_view origin, std::string_view hash,

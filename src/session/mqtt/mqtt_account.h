@@ -75,6 +75,7 @@ class MqttAccount {
   void OnReply(const BusMessage& message);
   void OnConnectNotice(const BusMessage& message);
   void OnSaveNotice(const BusMessage& message);
+  void OnConsumerDeleted(const BusMessage& advisory);
   MqttSession* FindSession(std::string_view hash) const;
   void SendWakeUp();
 
@@ -86,6 +87,7 @@ class MqttAccount {
   bool has_local_streams_ = false;
   uint64_t next_warning_ms_ = 0;
   MqttBus::Inbox replies_, connect_notices_, save_notices_;
+  MqttBus::Inbox deleted_consumers_, deleted_release_consumers_;
   ApiClient api_{*this};
   StreamSetup streams_{*this};
   Responses responses_{*this};
