@@ -8,6 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include <martlet/version.h>
+
 namespace martlet::ops {
 namespace {
 
@@ -234,7 +236,8 @@ TEST(CommandLine, HelpAndVersionAreFlagsOrWords) {
                                      {"-c", "x", "-v"}}) {
     EXPECT_EQ(Exit(arguments).out, VersionText()) << Join(arguments);
   }
-  EXPECT_EQ(VersionText().find("nats-server: v2.15.4\nmartlet-server: v0.2.0"), 0u);
+  EXPECT_EQ(VersionText().find(std::string("nats-server: v2.15.4\nmartlet-server: v") + kVersion),
+            0u);
 }
 
 TEST(CommandLine, OtherWordsAreRefused) {
