@@ -9,13 +9,15 @@ gateway_programs = {
 foreach name, paths : gateway_programs
   foreach backend : cluster_backends
     test('gateways-' + name + '-' + backend, python3,
-      args: pytest + ['--backends', backend, '-m', 'not reference', paths], suite: 'integration')
+      args: pytest + ['--backends', backend, '-m', 'not reference and not timing', paths], suite: 'integration')
   endforeach
   if sanitizer == 'none'
     test('gateways-mixed-' + name, python3, args: pytest + ['-m', 'reference', paths], suite: 'interop')
   endif
 endforeach
 if sanitizer == 'none'
+  test('timing-slow-region', python3, args: pytest + ['-m', 'timing', gateway_programs['operation']],
+    suite: 'timing', is_parallel: false, priority: -1)
   test('long-gateways', python3, args: pytest + ['--full', gateway_programs['partitions'], gateway_programs['operation']],
     env: {'MARTLET_STRICT': '1'}, suite: 'long', is_parallel: false, timeout: 7200)
 endif

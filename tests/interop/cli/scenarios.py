@@ -160,11 +160,9 @@ def req_reply():
 
 
 def no_responders():
-    begin = time.monotonic()
     check(NOBODY in ask("cli.nobody", "question"), "no word of missing responders")
-    out = nats("req", "cli.nobody", "question", "--timeout=10s")
+    out = nats("req", "cli.nobody", "question", "--timeout=1h")  # so it cannot have waited for that
     check(NOBODY in out, f"printed {out!r}")
-    check(time.monotonic() - begin < 5, "waited for the timeout")
 
 
 def reply_echo():

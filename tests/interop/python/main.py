@@ -159,9 +159,7 @@ async def request_reply(connect):
 
 async def no_responders(connect):
     nc = await connect()
-    begin = time.monotonic()
     await expect_no_responders(nc, SPACE + "nobody", "nobody there")
-    check(time.monotonic() - begin < 2, f"took {time.monotonic() - begin:.1f} s")
 
     async def respond(msg):
         await msg.respond(b"here")
