@@ -1,6 +1,9 @@
 foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cluster'} : {})
-  test('saved-stores' + name, python3, args: pytest + ['-k', cases, files('test_saved_stores.py')],
-    suite: ['integration', 'always'])
+  foreach part : ['1', '2', '3']
+    test('saved-stores' + name + '-' + part, python3,
+      args: pytest + ['-k', cases, '--part', part + '/3', files('test_saved_stores.py')],
+      suite: ['integration', 'always'])
+  endforeach
 endforeach
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration')
 test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration')

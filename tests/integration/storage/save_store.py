@@ -90,6 +90,7 @@ class Kind:
     compression: str = "none"  # of the same
     replicas: int = 1
     queues: bool = False  # held and dying messages, from 0.2.0 on
+    last_chunk_bytes: int = 0  # written just before the end; replicas keep a large one in a payload file
 
 
 KINDS = {
@@ -103,6 +104,8 @@ KINDS = {
     "aes": Kind(KEY + ", cipher: aes, shards: 2", backlog=True),
     "cluster": Kind(replicas=3),
     "cluster-encrypted": Kind(KEY, endings=("killed",), replicas=3),
+    # A clean stop leaves one Raft log, without payload files.
+    "cluster-shards": Kind("shards: 3", endings=("killed",), replicas=3, last_chunk_bytes=600_000),
     "queues": Kind(queues=True),
     "cluster-queues": Kind(endings=("killed",), replicas=3, queues=True),
 }
@@ -124,7 +127,8 @@ def config_for(user, root, jetstream):
 
 @contextlib.contextmanager
 def cluster_in(root, command, jetstream):
-    each = [{"jetstream": f'store_dir: "{root / name}", shards: 1\n{jetstream}'} for name in MEMBERS]
+    shards = "" if "shards" in jetstream else "shards: 1"
+    each = [{"jetstream": f'store_dir: "{root / name}"\n{shards}\n{jetstream}'} for name in MEMBERS]
     cluster = Cluster(command, each, top=ACCOUNTS)
     try:
         yield cluster
@@ -332,6 +336,8 @@ def write_cluster(program, kind, ending, root, copy):
         cluster.revive()
         with Writer(settle(cluster, "a"), "a", kind.replicas) as client:
             write_changes(client)
+            if kind.last_chunk_bytes:
+                client.put("ATOMIC.large", "L" * kind.last_chunk_bytes)
             contents["a"] = client.contents()
         end(cluster.members, ending)
         shutil.copytree(root, copy)
@@ -345,6 +351,8 @@ def save(program, kind, ending, path):
         root, copy, packed = (pathlib.Path(folder, name) for name in ("store", "copy", "archive"))
         expected = (write_cluster if kind.replicas > 1 else write_single)(program, kind, ending, root, copy)
         (copy / "expected.json").write_text(json.dumps(expected | {"jetstream": kind.jetstream}, indent=1))
+        for owner in copy.glob("*/martlet/owner"):  # its first line identifies this machine
+            owner.write_text("elsewhere\n" + owner.read_text().partition("\n")[2])
         with tarfile.open(packed, "w:xz") as archive:
             for entry in sorted(copy.iterdir()):
                 archive.add(entry, entry.name, filter=anonymous)

@@ -29,9 +29,26 @@ FORMATS = {
     "6ab6e6f-cluster-stopped": 5,
     "6ab6e6f-cluster-killed": 5,
     "6ab6e6f-cluster-encrypted-killed": 5,
+    "aa6dd9c8-plain-stopped": 1,
+    "aa6dd9c8-plain-killed": 1,
+    "aa6dd9c8-changes-killed": 2,
+    "aa6dd9c8-journals-killed": 3,
+    "aa6dd9c8-compressed-stopped": 4,
+    "aa6dd9c8-compressed-killed": 4,
+    "aa6dd9c8-chacha-stopped": 4,
+    "aa6dd9c8-chacha-killed": 4,
+    "aa6dd9c8-aes-stopped": 4,
+    "aa6dd9c8-aes-killed": 4,
+    "aa6dd9c8-cluster-stopped": 5,
+    "aa6dd9c8-cluster-killed": 5,
+    "aa6dd9c8-cluster-encrypted-killed": 5,
+    "aa6dd9c8-cluster-shards-killed": 6,
+    "aa6dd9c8-queues-stopped": 7,
+    "aa6dd9c8-queues-killed": 7,
+    "aa6dd9c8-cluster-queues-killed": 7,
 }
 # These killed stores are also opened as a power cut would have left them.
-POWER_CUTS = re.compile(r"(e3d9b6d|journals|chacha|cluster.*)-killed")
+POWER_CUTS = re.compile(r"(e3d9b6d|journals|chacha|queues|cluster.*)-killed")
 WITHOUT_JETSTREAM = {"f2f6d95"}
 
 
@@ -107,6 +124,17 @@ def check_bucket(client):
     assert client.put("$KV.b.2", "new", {"Nats-Expected-Last-Subject-Sequence": 9})["seq"] == 12
 
 
+def check_queue(port):
+    """The dying message gets its copy, which frees its key. The other held message waits for its worker."""
+    with StoreClient(port, "a") as client:
+        client.add_stream("DEAD", subjects=["$DLQ.>"])
+        freed = client.pull("KEYS", "ordered")
+        expect_delivery(freed.reply.split(".")[-4] == "4", f"another message than 4 is delivered: {freed}")
+        assert [one["subject"] for one in client.messages("DEAD")] == ["$DLQ.KEYS.ordered.KEYS.b"]
+        early = client.pull("KEYS", "ordered", no_wait=True)
+        expect_delivery(not early.body, f"a message of a busy key is delivered: {early}")
+
+
 def write_more(port):
     """Returns the contents afterwards."""
     with StoreClient(port, "a") as client:
@@ -142,6 +170,8 @@ def test_saved_store(server, tmp_path, name, power_cut):
     one.start()
     if expected["pending"]:
         check_pending(one.port, expected["pending"])
+    if "queues" in name:
+        check_queue(one.port)
     contents = write_more(one.port)
     one.kill()
     one.start()
@@ -180,3 +210,5 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
         contents = write_more(member.port)
         lead_all_on(cluster, "a", cluster.members[0])
         check_contents(cluster.members[0].port, "a", contents)
+        if "queues" in name:
+            check_queue(cluster.members[0].port)
