@@ -1,6 +1,6 @@
 # Against the earlier release that tools/test names in MARTLET_OTHER_SERVER.
 if is_variable('martlet_server') and sanitizer == 'none'
-  # No rotation runs this suite, but a change to a shared helper can break it.
+  # A rotation runs only one of these programs, but a change to a shared helper can break any.
   test('releases-collect', python3, args: pytest + ['--collect-only', meson.current_source_dir()], suite: 'structure')
 
   release_programs = {

@@ -1,8 +1,9 @@
-"""Order per key and dead letters beside a release that lacks them."""
+"""Order per key and dead letters beside a release that has them, or one that lacks them."""
 import pathlib
 
 import pytest
 
+from harness import expect_delivery
 from tls_deployment import Deployment
 from upgrades import refusal, upgrade
 
@@ -12,8 +13,6 @@ ORDERED = {"martlet.order_by": "subject"}
 @pytest.fixture
 def deployment(backend, builds):
     builds.require("replicated streams")
-    if builds.both_have("work queues"):
-        pytest.skip(f"{builds.other} has order per key and dead letters")
     started = Deployment(backend)
     yield started
     started.print_logs()
@@ -26,6 +25,8 @@ def put_consumer(app, name, metadata):
 
 
 def test_the_features_wait_for_the_last_member_and_then_prevent_a_downgrade(deployment, builds):
+    if builds.both_have("work queues"):
+        pytest.skip(f"{builds.other} has order per key and dead letters")
     deployment.start(builds.other, 3, "shards: 1")
     app, (n1, n2, n3) = deployment.app, deployment.members
     app.add_stream("S")
@@ -53,3 +54,28 @@ def test_the_features_wait_for_the_last_member_and_then_prevent_a_downgrade(depl
         deployment.lead_on("S", member)
     n2.install(builds.other)
     assert 'has format "7", which this version cannot read' in refusal(n2)
+
+
+def test_a_key_stays_busy_while_its_leader_changes_between_the_releases(deployment, builds):
+    builds.require("work queues")
+    deployment.start(builds.other, 3, "shards: 2")
+    app, members = deployment.app, deployment.members
+    app.add_stream("S")
+    app.add_consumer("S", "work", metadata=ORDERED)
+    changes = [(member, binary) for binary in (builds.current, builds.other) for member in members]
+    for number in range(len(changes) + 1):
+        app.request("S.busy", str(number), {"Nats-Msg-Id": number})
+    in_work, = app.pull("S", "work", 1)
+    for number, (member, binary) in enumerate(changes, 1):
+        deployment.wait_until_can_stop(member)
+        member.install(binary)
+        upgrade(member)
+        deployment.wait_until_healthy()
+        deployment.peers("S")
+        deployment.lead_on("S", member)
+        app.request("S.free", "free", {"Nats-Msg-Id": f"free {number}"})
+        free, = app.pull("S", "work", 1)
+        expect_delivery(free.body == b"free", f"{member} delivers a message of the busy key: {free}")
+        app.ack(free, in_work)
+        in_work, = app.pull("S", "work", 1)
+        expect_delivery(in_work.body == b"%d" % number, f"{member} delivers {in_work} instead of {number}")

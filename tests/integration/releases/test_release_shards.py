@@ -8,7 +8,7 @@ import pytest
 
 from account_user import User
 from checked_stream import CheckedStream
-from server_builds import check_runs
+from server_builds import check_runs, version_of
 from tls_deployment import Deployment
 from upgrades import refusal, script, upgrade
 
@@ -75,7 +75,7 @@ def test_in_place_with_large_messages_in_the_log(deployment, builds):
     deployment.check_copies("LARGE", large)
 
 
-def test_in_place_with_several_shards_is_refused(deployment, builds):
+def test_in_place_with_several_shards_is_refused_only_by_0_1_0(deployment, builds):
     builds.require("upgrades in place")
     deployment.start(builds.current, 3, "shards: 3")
     for number in range(6):
@@ -83,8 +83,14 @@ def test_in_place_with_several_shards_is_refused(deployment, builds):
     messages = deployment.app.fill("S0", 3)
     member = deployment.members[0]
     member.install(builds.other)
-    assert "shards must be 1 in a cluster" in refusal(member)
-    # What that release answers if the number of shards is the default of a host with many CPUs.
+    if version_of(builds.other) == "0.1.0":
+        assert "shards must be 1 in a cluster" in refusal(member)
+    else:
+        upgrade(member)
+        check_runs(member, builds.other)
+        deployment.wait_until_healthy()
+    member = deployment.members[1]
+    # What 0.1.0 answers if the number of shards is the default of a host with many CPUs.
     member.install(script("""echo 'has format "6", which this version cannot read'; exit 1""", "exit 1"))
     assert "restart the server" in refusal(member)
     deployment.check_copies("S0", messages | deployment.app.fill("S0", 3))

@@ -14,6 +14,7 @@ FEATURE_TEXTS = {
     "replicated streams": b"runs an earlier version: upgrade it first",
     "upgrades in place": b"MARTLET_HANDOVER",
     "TLS across upgrades": b"upgrade_keeps_tls",
+    "upgrades by request": b"reserved for another upgrade of the cluster",
     "work queues": b"martlet.order_by",
 }
 
