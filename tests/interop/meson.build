@@ -54,6 +54,9 @@ if is_variable('forgetful_disk') and has_replication
     suite: 'long', is_parallel: false, timeout: 14400)
 endif
 
+test('long-mqtt-conformance', python3, args: pytest + [files('test_mqtt_conformance.py')],
+  suite: 'long', is_parallel: false, timeout: 600)
+
 # What a walk loses depends on how soon its clients get a CPU to reconnect.
 test('timing-upgrade-walk', python3,
   args: [files('upgrade_walk.py'), '--server', martlet_server],
