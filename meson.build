@@ -31,6 +31,14 @@ if get_option('b_sanitize').contains('undefined')
   # Clang would give a function one trap for all its checks of a kind, and the report no line.
   add_project_arguments(cxx.get_supported_arguments('-fno-sanitize-merge'), language: 'cpp')
 endif
+copy_file = ['cp', '-p', '@INPUT@', '@OUTPUT@']
+tests_with_asan = get_option('tests') and get_option('b_sanitize').contains('address')
+if tests_with_asan and cxx.get_id() == 'clang' and not get_option('fuzzers')
+  # Counters that guide the suite `fuzzing`. The copy has the same path in each clone, as ccache needs.
+  configure_file(input: 'tests/fuzz/guided.txt', output: 'guided.txt', command: copy_file)
+  add_project_arguments('-fsanitize-coverage=inline-8bit-counters', '-fsanitize-coverage-allowlist=guided.txt',
+    language: 'cpp')
+endif
 
 # -O3 is for the path of a message. Code that runs for a start, a reload or a question compiles in half the
 # time with -O1, and code that waits for a disk in three quarters with -O2.
@@ -83,6 +91,10 @@ if get_option('companion')
     dependencies: [cli_dep, mimalloc_dep],
     override_options: cold_options,
     install: true)
+  data_cli = martlet_cli
+elif tests_with_asan
+  # Only for the tests of the commands that move and delete data.
+  data_cli = executable('martlet', 'src/companion/cli/main.cpp', dependencies: cli_dep)
 endif
 
 subdir('tools/packaging')

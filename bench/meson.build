@@ -26,7 +26,7 @@ if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
     args: pytest + [files('../tests/integration/test_floor_relay.py')],
     env: {'FLOOR_RELAY': floor_relay.full_path(), 'MARTLET': martlet_cli.full_path()},
-    depends: [floor_relay, martlet_cli], suite: 'integration')
+    depends: [floor_relay, martlet_cli], suite: ['integration', 'rotated'])
 endif
 
 subdir('peers')

@@ -27,6 +27,18 @@ cluster_backends = {'none': ['io_uring', 'epoll'], 'thread': ['io_uring']}.get(s
 test_options = ['optimization=0', 'unity_size=32']
 subdir('precompiled')
 
+# Takes the place of a test that cannot be built here; what it needs follows. tools/test --strict fails it.
+skipped_without = ['-c', 'import sys; print("needs", sys.argv[1], "when Meson configures the build"); sys.exit(77)']
+if not has_replication
+  test('replication', python3, args: [skipped_without, 'cargo, protoc and the option replication'],
+    suite: ['integration', 'always'])
+endif
+foreach option : sanitizer == 'none' ? ['benchmarks', 'companion', 'pure_tests'] : []
+  if not get_option(option)
+    test(option, python3, args: [skipped_without, 'the option ' + option], suite: ['integration', 'always'])
+  endif
+endforeach
+
 subdir('unit')
 subdir('structure')
 subdir('transcripts')
@@ -45,5 +57,5 @@ endif
 
 # `meson test` alone leaves out what needs other clients, a quiet machine or hours; tools/test runs these by name.
 # Both allow a program five minutes.
-add_test_setup('default', exclude_suites: ['interop', 'releases', 'timing', 'long'], timeout_multiplier: 10,
-  is_default: true)
+add_test_setup('default', exclude_suites: ['fuzzing', 'interop', 'releases', 'timing', 'long'],
+  timeout_multiplier: 10, is_default: true)

@@ -36,3 +36,13 @@ def rotation_number(given: str | None = None) -> int:
     if not text.isdecimal() or int(text) >= test_rotation.COUNT:
         raise SystemExit(f"The rotation must be from 0 to {test_rotation.COUNT - 1}, not {text}")
     return int(text)
+
+
+def seed() -> int:
+    """That of MARTLET_SEED, or the commit's. It is small enough for any generator."""
+    text = os.environ.get("MARTLET_SEED")
+    if not text:
+        return int((git("rev-parse", "HEAD") or "fffffff")[:7], 16)
+    if not text.isdecimal():
+        raise SystemExit(f"MARTLET_SEED must be a decimal number, not {text}")
+    return int(text)

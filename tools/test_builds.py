@@ -18,7 +18,7 @@ from typing import IO
 from test_results import Cost, Result
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-SUITES = ("unit", "structure", "transcripts", "fuzz", "integration")
+SUITES = ("unit", "structure", "transcripts", "fuzz", "fuzzing", "integration")
 
 WARNING = "warning: "  # with colours between it and the place
 STEP = re.compile(r"\[(\d+)/(\d+)\] (?:Compiling \S+ object (\S+))?")  # ninja's
@@ -27,7 +27,7 @@ BUILD_ENVIRONMENT = dict(os.environ, GLIBC_TUNABLES=os.environ.get("COMPILER_TUN
 
 Stage = collections.namedtuple("Stage", "name directory options suites environment")
 
-# Without martlet's reports and command line: much to compile, and little that could go wrong there.
+# Without most tests of the command martlet. The address sanitizer still gets those of import, migrate and redrive.
 # -O1 and line numbers alone are what reports need, and a third of the compiler's time under -O2 -g.
 SANITIZED = {"buildtype": "debugoptimized", "optimization": "1", "cpp_args": "-g1",
              "b_lundef": "false", "mimalloc": "disabled", "benchmarks": "false", "companion": "false"}
@@ -40,7 +40,7 @@ STAGES = (
     Stage("release", "build", {"buildtype": "release"}, SUITES, {}),
     Stage("asan", "build-asan",
           dict(SANITIZED, b_sanitize="address,undefined", cpp_args=TRAPS, cpp_link_args=ONE_RUNTIME),
-          ("unit", "transcripts", "fuzz", "integration"),
+          ("unit", "transcripts", "fuzz", "fuzzing", "integration"),
           {"ASAN_OPTIONS": "detect_stack_use_after_return=1:strict_string_checks=1:handle_sigill=1"}),
     Stage("tsan", "build-tsan",
           dict(SANITIZED, b_sanitize="thread", pure_tests="false"),

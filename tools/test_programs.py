@@ -33,6 +33,7 @@ class Program:
     priority: int = 0
     is_parallel: bool = True
     is_gtest: bool = False
+    may_skip: bool = True
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,9 +47,15 @@ class Outcome:
     gtest_report: pathlib.Path | None = None
 
     @property
+    def skip_reason(self) -> str:
+        return (self.output.strip() or "no reason given").splitlines()[-1]
+
+    @property
     def failure(self) -> str:
         if self.error or self.status not in (0, SKIPPED):
             return self.error or f"ended with status {self.status}"
+        if self.status == SKIPPED and not self.program.may_skip:
+            return "may not be skipped: " + self.skip_reason
         return next((line for line in self.output.splitlines() if line.startswith("FATAL ")), "")
 
 

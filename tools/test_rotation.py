@@ -1,5 +1,7 @@
-"""The part of all tests that one run takes. Together, the rotations run every program of every build."""
+"""The part of all tests that one run takes. Together, the rotations and seeds run every program of every build."""
 import dataclasses
+import itertools
+import random
 from collections.abc import Sequence
 
 from test_programs import Program
@@ -11,8 +13,11 @@ COUNT = len(BACKENDS) * len(SANITIZERS) * PARTS
 # The suites of which a run takes one part.
 DIVIDED_IF_SHORT = ("integration",)
 DIVIDED_IN_RELEASE = ("interop", "timing")
-DIVIDED_WITH_SANITIZER = ("integration", "transcripts")
+DIVIDED_WITH_SANITIZER = ("transcripts",)
 ALWAYS = "always"  # the tag of programs that the release build runs in every rotation, on all their backends
+ROTATED = "rotated"  # the tag of programs that are divided although their suite is not
+SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
+SANITIZED_PARTS = 5  # of the suite integration; the seed chooses one
 
 
 @dataclasses.dataclass(frozen=True)
@@ -20,6 +25,7 @@ class Rotation:
     number: int
     both_backends: bool = False
     is_short: bool = False
+    seed: int = 0
 
     @property
     def backends(self) -> Sequence[str]:
@@ -34,12 +40,41 @@ class Rotation:
         return self.number % PARTS
 
     def select(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
-        backends = Rotation(self.number).backends if sanitized else self.backends
-        divided = DIVIDED_WITH_SANITIZER if sanitized else DIVIDED_IF_SHORT if self.is_short else DIVIDED_IN_RELEASE
         always = [one for one in programs if ALWAYS in one.tags and not sanitized]
-        others = on_backends([one for one in programs if one not in always], backends)
-        in_turns = sorted((one for one in others if one.suite in divided), key=lambda one: (one.suite, one.name))
-        return always + [one for one in others if one.suite not in divided] + in_turns[self.part::PARTS]
+        others = sorted((one for one in programs if one not in always), key=lambda one: (one.suite, one.name))
+        chosen = self._share(on_backends(others, Rotation(self.number).backends), sanitized)
+        if self.both_backends and not sanitized:
+            chosen = self._with_second_backend(chosen, others)
+        return always + chosen
+
+    def _share(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
+        divided = DIVIDED_WITH_SANITIZER if sanitized else DIVIDED_IF_SHORT if self.is_short else DIVIDED_IN_RELEASE
+        chosen, in_turns = [], []
+        for suite, group in itertools.groupby(programs, lambda one: one.suite):
+            members = list(group)
+            if suite in SAMPLES:
+                chosen += random.Random(self.seed).sample(members, min(SAMPLES[suite], len(members)))
+            elif suite == "integration" and sanitized:
+                chosen += members[self.seed % SANITIZED_PARTS::SANITIZED_PARTS]
+            elif suite in divided:
+                in_turns += members
+            else:
+                chosen += [one for one in members if ROTATED not in one.tags]
+                in_turns += [one for one in members if ROTATED in one.tags]
+        return chosen + in_turns[self.part::PARTS]
+
+    def _with_second_backend(self, chosen: Sequence[Program], programs: Sequence[Program]) -> list[Program]:
+        """Of the suite integration only one part gets it, because all would not fit the time of CI."""
+        twice = [one for one in chosen if one.suite not in (*SAMPLES, "integration")]
+        twice += [one for one in chosen if one.suite == "integration"][self.part::PARTS]
+        stems = set(map(stem, twice))
+        return (on_backends([one for one in programs if stem(one) in stems], BACKENDS)
+                + [one for one in chosen if stem(one) not in stems])
+
+
+def stem(program: Program) -> tuple[str, str]:
+    """The same for programs that differ only in their backend."""
+    return program.suite, program.name.removesuffix(BACKENDS[0]).removesuffix(BACKENDS[1])
 
 
 def on_backends(programs: Sequence[Program], backends: Sequence[str]) -> list[Program]:

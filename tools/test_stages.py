@@ -74,7 +74,7 @@ def count(result: Result, outcome: Outcome) -> None:
     elif outcome.failure:
         result.fail(f"{name}: {outcome.failure}")
     elif outcome.status == SKIPPED:
-        result.skip(f"{name}: {(outcome.output.strip() or 'no reason given').splitlines()[-1]}")
+        result.skip(f"{name}: {outcome.skip_reason}")
     else:
         result.passed += 1
 

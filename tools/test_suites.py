@@ -2,18 +2,20 @@
 """Builds and runs the tests, and closes with one block that counts them all.
 
   tools/test                the optimized build on one backend, with a third of integration; the commit chooses
-  tools/test ci             all of integration too, a third of interop and timing, and one sanitizer
-  tools/test all            every stage but long, whole; run it before a release
+  tools/test ci             most of integration, a third of interop and timing, one of releases, one sanitizer
+  tools/test all            every stage but long, whole and --strict; run it before a release
   tools/test NAME...        a stage or a suite, whole; a suite alone runs in the release stage
   tools/test --quick        before a commit: unit, structure, transcripts, clang-tidy over what changed
 
-Stages:  release   optimized build; its suites are unit, structure, transcripts, fuzz, integration
-         asan      address and undefined behaviour sanitizers: the same without structure and martlet
+Stages:  release   optimized build; its suites are unit, structure, transcripts, fuzz, fuzzing, integration
+         asan      address and undefined behaviour sanitizers: the same without structure and most of martlet
          tsan      thread sanitizer: what has threads of that
          interop   real clients and tools against the release build, and beside nats-server
          releases  builds an earlier commit, then upgrades from it and downgrades to it under load
          timing    what judges time: latency, rates, stalls; last, when no other stage runs
          long      faults by the hundred, whole upgrades; takes hours
+
+Half of the seeds of random tests follow MARTLET_SEED, which is by default taken from the commit's hash.
 
 A program has five minutes; then the stacks of its processes are printed and it fails. A failed program runs once
 more only if each failure was a timeout during a measured pause of the machine.
@@ -21,9 +23,11 @@ more only if each failure was a timeout during a measured pause of the machine.
 The last line is `N passed, N failed, N skipped`; the exit status is 1 when something failed or nothing ran.
 """
 import argparse
+import dataclasses
 import math
 import os
 import re
+import shlex
 import subprocess
 import sys
 import time
@@ -66,7 +70,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--werror", action="store_true", help="compiler warnings are errors")
     parser.add_argument("--one-by-one", action="store_true", help="build each stage in its turn, not beside tests")
     parser.add_argument("--strict", action="store_true",
-                        help="what is not installed for interop, or an empty suite, is a failure")
+                        help="a skipped program, a client that is not installed, or an empty suite is a failure")
     options = parser.parse_args()
     names = set(options.names + options.suite)
     known = ("all", "ci", *STAGE_NAMES, *SUITES)
@@ -78,15 +82,18 @@ def arguments() -> argparse.Namespace:
         re.compile(options.only)
     except re.error as why:
         parser.error(f"--only: {why}")
+    options.seed = checkout.seed()
     if options.rotation or "ci" in names or not (names or options.only):
         both_backends = "ci" in names and checkout.changed_since(f"HEAD~{RECENT_COMMITS}", "src/io") != []
-        options.rotation = Rotation(checkout.rotation_number(options.rotation), both_backends, is_short=not names)
+        options.rotation = Rotation(checkout.rotation_number(options.rotation), both_backends, is_short=not names,
+                                    seed=options.seed)
     if "ci" in names:
-        names |= {"release", "interop", "timing", options.rotation.sanitizer}
+        names |= {"release", "interop", "releases", "timing", options.rotation.sanitizer}
     if options.only and not names and not options.quick:
         names |= {"release", "interop", "timing"}
     if "all" in names:
         names |= set(STAGE_NAMES) - {"long"}
+        options.strict = True
     options.suites = [name for name in SUITES if name in names or options.quick and name in QUICK_SUITES]
     if names.isdisjoint(STAGE_NAMES) or options.suites and names.isdisjoint(stage.name for stage in STAGES):
         names.add("release")
@@ -101,11 +108,12 @@ def arguments() -> argparse.Namespace:
     return options
 
 
-def describe_rotation(options: argparse.Namespace) -> str:
-    rotation = options.rotation
-    stages = (f"{name} (part {rotation.part + 1} of {test_rotation.PARTS})"
-              if name != "release" or rotation.is_short else name for name in options.stages)
-    return f"MARTLET_ROTATION={rotation.number}: {' and '.join(rotation.backends)}; {', '.join(stages)}"
+def describe_run(options: argparse.Namespace) -> str:
+    command = shlex.join([f"MARTLET_SEED={options.seed}", "tools/test", *sys.argv[1:]])
+    if rotation := options.rotation:
+        choice = f"{' and '.join(rotation.backends)}; {', '.join(options.stages)}"
+        command = f"MARTLET_ROTATION={rotation.number} {command}  # {choice}"
+    return "To repeat: " + command
 
 
 def build_earlier_release(options: argparse.Namespace) -> Result:
@@ -128,7 +136,9 @@ def run_suites(stage: Stage, suites: Sequence[str], options: argparse.Namespace,
         results[-1].fail("the suite is empty")
     if options.rotation:
         programs = options.rotation.select(programs, sanitized=stage.name != "release")
-    programs = [one for one in programs if re.search(options.only, one.name)]
+    programs = [dataclasses.replace(one, environment={"MARTLET_SEED": str(options.seed), **one.environment},
+                                    may_skip=not options.strict)
+                for one in programs if re.search(options.only, one.name)]
     print(f"\n{cost.label}: {len(programs)} programs", flush=True)
     with cost.clock():
         return results + run_stage(stage, programs, options.end, options.jobs, cost)
@@ -150,12 +160,11 @@ def main() -> int:
     exit_on_signals()
     if options.strict:
         os.environ["MARTLET_STRICT"] = "1"
-    if options.rotation:
-        print(describe_rotation(options), flush=True)
+    print(describe_run(options), flush=True)
     results, costs = [], []
     if "releases" in options.stages:
         results.append(build_earlier_release(options))
-        if results[0].failed:
+        if results[0].failed and options.stages == ["releases"]:
             return int(close(results, []))
     release_too = not set(options.stages).isdisjoint(BESIDE_RELEASE + AT_THE_END)
     builds = start_builds([stage for stage in STAGES if stage.name in options.stages
@@ -180,8 +189,7 @@ def main() -> int:
             results += run_suites(STAGES[0], [name], options, costs[-1])
     if options.quick:
         results.append(tidy_changes(options.end))
-    if options.rotation:
-        print("\n" + describe_rotation(options))
+    print("\n" + describe_run(options))
     return int(close(results, costs))
 
 

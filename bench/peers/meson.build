@@ -31,5 +31,5 @@ if get_option('companion') and is_variable('martlet_server')
     args: ['--nats', '', '--martlet', martlet_server, '--rounds', '1', '--seconds', '0.2',
            '--warmup', '0.1', '--tries', '1',
            '--scenarios', 'pub-16,pubsub-1to1-128,pubsub-1to1-262144,fanout-10-128,pairs-*,open-10k'],
-    suite: 'integration')
+    suite: ['integration', 'rotated'])
 endif

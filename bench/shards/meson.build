@@ -1,5 +1,8 @@
 # What a message costs with many shards, counted without the scheduler; see README.md.
 valgrind_dep = dependency('valgrind', required: false, include_type: 'system')
+if not valgrind_dep.found() and get_option('tests')
+  test('shard-counts', python3, args: [skipped_without, 'valgrind'], suite: 'integration')
+endif
 if not valgrind_dep.found() or not get_option('companion')
   subdir_done()
 endif

@@ -2,7 +2,7 @@
 subdir('measure')
 subdir('client')
 subdir('load')
-if get_option('companion')
+if get_option('companion') or tests_with_asan
   subdir('doctor')
   subdir('tune')
   subdir('report')

@@ -1,5 +1,5 @@
-# libFuzzer targets and the replay of their corpora. The replay runs everywhere; the fuzzers
-# themselves need clang and -Dfuzzers=true.
+# libFuzzer targets and the replay of their corpora. The replay runs everywhere, and fuzzes a little
+# where libFuzzer is installed. The fuzzers for long runs need clang and -Dfuzzers=true.
 fuzz_targets = [
   ['account_claims', [resolver_dep, http_dep]],
   ['backup', jetstream_dep],
@@ -64,7 +64,25 @@ endif
 # Disks and worlds that unit tests have as well.
 fuzz_includes = include_directories('../unit/store', '../unit/jetstream', '../unit/session')
 
-replay_main = static_library('replay_main', 'replay_main.cpp', override_options: test_options)
+# The library comes with clang, but links into GCC's programs too.
+clang = find_program('clang++-22', 'clang++', required: false)
+libfuzzer = []
+if cxx.get_id() == 'clang' or clang.found()
+  foreach suffix : ['', '-' + host_machine.cpu_family()]
+    path = run_command(cxx.get_id() == 'clang' ? cxx.cmd_array() : clang,
+      '-print-file-name=libclang_rt.fuzzer_no_main@0@.a'.format(suffix), check: false).stdout().strip()
+    if path.startswith('/')
+      libfuzzer = [path]
+    endif
+  endforeach
+endif
+if libfuzzer == []
+  test('fuzzing', python3, args: [skipped_without, 'clang-22 and libclang-rt-22-dev'], suite: 'fuzzing')
+endif
+
+replay_main = static_library('replay_main', 'replay_main.cpp',
+  cpp_args: libfuzzer == [] ? [] : ['-DMARTLET_HAS_LIBFUZZER'],
+  dependencies: declare_dependency(link_args: libfuzzer), override_options: test_options)
 
 foreach target : fuzz_targets
   name = target[0]
@@ -73,6 +91,9 @@ foreach target : fuzz_targets
     include_directories: fuzz_includes,
     dependencies: [tests_precompiled_dep, target[1]], override_options: test_options)
   test('replay-' + name, replay, args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
+  if libfuzzer != []
+    test('fuzzing-' + name, python3, args: [files('fuzz_briefly.py'), name, replay], suite: 'fuzzing')
+  endif
   if name == 'handover'
     test('handover-format-1', replay, args: meson.current_source_dir() / 'corpus' / 'handover_format_1',
       env: {'HANDOVER_RECORDS_ARE_VALID': '1'}, suite: 'fuzz')

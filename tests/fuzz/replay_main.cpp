@@ -1,5 +1,6 @@
 // Runs a fuzz target over files, without libFuzzer: `replay DIRECTORY|FILE...`. It says which file
 // is on, so that the last line names the culprit when the target aborts.
+// With flags instead of files it is libFuzzer, if the build has found that library.
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -9,6 +10,7 @@
 #include <vector>
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
+extern "C" int LLVMFuzzerRunDriver(int* argc, char*** argv, int (*target)(const uint8_t*, size_t));
 
 namespace {
 
@@ -23,6 +25,11 @@ void Replay(const std::filesystem::path& path) {
 }  // namespace
 
 int main(int argc, char** argv) {
+#ifdef MARTLET_HAS_LIBFUZZER
+  if (argc > 1 && argv[1][0] == '-') {
+    return LLVMFuzzerRunDriver(&argc, &argv, LLVMFuzzerTestOneInput);
+  }
+#endif
   std::set<std::filesystem::path> files;
   for (int i = 1; i < argc; ++i) {
     if (!std::filesystem::is_directory(argv[i])) {

@@ -22,13 +22,18 @@ fuse_dep = dependency('fuse3', required: false)
 if fuse_dep.found() and sanitizer in ['none', 'thread']
   forgetful_disk = executable('forgetful-disk', 'forgetful_disk.cpp', dependencies: fuse_dep,
     override_options: ['b_sanitize=none'])
+elif sanitizer in ['none', 'thread']
+  foreach name, suite : {'power-cuts': 'integration', 'hung-disk': 'integration', 'histories': 'interop',
+                         'long-power-cuts': 'long', 'long-histories': 'long'}
+    test(name, python3, args: [skipped_without, 'libfuse3-dev'], suite: [suite, 'always'])
+  endforeach
 endif
 
 # Of the checker alone, no line of the server's: once is enough.
 if sanitizer == 'none'
   test('delivery-checker-self-test', delivery_checker,
     args: ['--self-test'],
-    suite: 'integration')
+    suite: ['integration', 'rotated'])
 endif
 
 # src/meson.build names the server's executable() so.
@@ -44,7 +49,7 @@ if is_variable('martlet_server')
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--shards', '2', '--backends', 'io_uring,epoll', '--profiles', 'latency,throughput',
            '--messages', '4000000'],
-    suite: 'integration')
+    suite: ['integration', 'rotated'])
 
   # So few members that shards keep losing their last one.
   test('order-when-members-leave', python3,
@@ -193,12 +198,12 @@ if is_variable('martlet_server')
     foreach name, cases : {'scenarios': 'test_scenario', 'checks': 'not test_scenario'}
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
-        suite: 'integration', priority: 1)
+        suite: ['integration', 'rotated'], priority: 1)
     endforeach
     foreach name : ['mix', 'scale', 'sweep']
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_' + name + '.py')],
-        suite: 'integration', priority: 1)
+        suite: ['integration', 'rotated'], priority: 1)
     endforeach
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
@@ -208,7 +213,7 @@ if is_variable('martlet_server')
       suite: 'integration')
     test('martlet-bench-streams', python3,
       args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_streams.py')],
-      suite: 'integration', priority: 1)
+      suite: ['integration', 'rotated'], priority: 1)
   endif
 
   # What must judge time, held against the machine's own pauses; a sanitizer has nothing to say there.
@@ -248,6 +253,18 @@ if is_variable('martlet_server')
         suite: 'timing', is_parallel: false, priority: -1)
     endif
   endif
+endif
+
+# A build without replication differs in one file. It comes first here, so the linker takes its definitions.
+if sanitizer == 'none'
+  unreplicated_server = executable('martlet-server-unreplicated',
+    configure_file(input: '../../src/raft/core.cpp', output: 'unreplicated_core.cpp', command: copy_file),
+    objects: martlet_server.extract_all_objects(recursive: false),
+    cpp_args: '-DMARTLET_WITHOUT_REPLICATION', link_args: '-Wl,--allow-multiple-definition',
+    dependencies: [precompiled_dep, server_dep, mimalloc_dep], override_options: cold_options)
+  test('without-replication', python3,
+    args: pytest + ['--server', unreplicated_server, files('test_without_replication.py')],
+    suite: ['integration', 'rotated'])
 endif
 
 # One folder for each feature.

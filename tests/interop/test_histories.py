@@ -163,15 +163,15 @@ class Run:
 
 @pytest.fixture
 def lab(request):
-    missing = pytest.fail if request.config.option.nothing_missing and os.geteuid() == 0 else pytest.skip
+    missing = pytest.fail if request.config.option.nothing_missing else pytest.skip
     if not (request.config.option.forgetful_disk and os.access("/dev/fuse", os.W_OK) and shutil.which("fusermount3")):
-        pytest.skip("power cuts need --forgetful-disk, /dev/fuse and fusermount3")
+        missing("power cuts need --forgetful-disk, /dev/fuse and fusermount3")
     if shutil.which("nft") is None:
         missing("there is no nft here")
     try:
         network = NetworkLab(request.config.option.members)
     except harness.Skip as why:
-        pytest.skip(str(why))
+        missing(str(why))
     with contextlib.closing(network):
         yield network
 

@@ -17,7 +17,7 @@ from harness import wait_for
 from server_process import STRICT
 from test_programs import Outcome, Program
 from test_retries import retry_reason
-from test_rotation import ALWAYS, BACKENDS, COUNT, SANITIZERS, Rotation
+from test_rotation import ALWAYS, BACKENDS, COUNT, SAMPLES, SANITIZED_PARTS, SANITIZERS, Rotation
 from tidy_selection import select
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -140,6 +140,13 @@ def test_each_kind_of_failure_fails_the_run(run, program):
     assert status == 1 and "\nfailed:\n  release integration  bad" in output
 
 
+@pytest.mark.parametrize("may_skip, counts", [(True, "0 failed, 1 skipped"), (False, "1 failed, 0 skipped")])
+def test_a_skipped_program_gives_its_reason_and_fails_a_strict_run(run, may_skip, counts):
+    status, output = run(shell("good", "true"), shell("cuts", "echo needs a library; exit 77", may_skip=may_skip))
+    assert status == (not may_skip) and output.endswith(counts + "\n")
+    assert re.search("integration  cuts: .*needs a library", output)
+
+
 def test_a_hang_prints_stacks_and_leaves_no_process(run):
     script = "import os\ndef stuck():\n  os.system('setsid sleep 600 & env -i sleep 600')\nstuck()"
     status, output = run(Program("hangs", "integration", [sys.executable, "-c", script], timeout=10), paused=True)
@@ -172,11 +179,28 @@ def programs(server_command):
 @pytest.mark.parametrize("sanitizer", [None, *SANITIZERS])
 @pytest.mark.parametrize("chosen", BACKENDS)
 def test_the_rotations_together_run_every_program_on_each_backend(programs, sanitizer, chosen):
-    rotations = [one for one in map(Rotation, range(COUNT))
+    programs = [one for one in programs if one.suite not in SAMPLES]
+    rotations = [one for one in (Rotation(n, seed=seed) for n in range(COUNT) for seed in range(SANITIZED_PARTS))
                  if one.backends == [chosen] and sanitizer in (None, one.sanitizer)]
     ran = {one.name for rotation in rotations for one in rotation.select(programs, bool(sanitizer))}
     assert {one.name if one.name in ran else re.sub("(io_uring|epoll)$", chosen, one.name) for one in programs} == ran
     assert {one.name for one in programs if one.name.endswith(chosen)} <= ran
+
+
+@pytest.mark.parametrize("suite", SAMPLES)
+def test_each_run_has_a_sample_and_the_seeds_reach_every_program(programs, suite):
+    programs = [one for one in programs if one.suite == suite]
+    runs = [Rotation(seed % COUNT, seed % 5 == 0, seed=seed).select(programs, False) for seed in range(400)]
+    assert set(map(len, runs)) == {min(SAMPLES[suite], len(programs))}
+    assert {one.name for run in runs for one in run} == {one.name for one in programs}
+
+
+@pytest.mark.parametrize("number", range(COUNT))
+def test_the_second_backend_only_adds_programs(programs, number):
+    single, both = ([(one.suite, one.name) for one in Rotation(number, second).select(programs, False)]
+                    for second in (False, True))
+    assert set(single) < set(both) and len(both) - len(set(both)) == len(single) - len(set(single))
+    assert {(one.suite, one.name) for one in programs if one.suite == "transcripts"} <= set(both)
 
 
 @pytest.mark.parametrize("number", range(COUNT))

@@ -21,8 +21,11 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 CONFIG = "/etc/martlet/martlet.conf"
 UNIT = "martlet-server.service"
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not all(map(shutil.which, ["debootstrap", "ip", "lintian"])),
-                                reason="needs root, debootstrap, iproute2 and lintian")
+
+@pytest.fixture(scope="module", autouse=True)
+def prerequisites():
+    if os.geteuid() != 0 or not all(map(shutil.which, ["debootstrap", "ip", "lintian"])):
+        (pytest.fail if server_process.STRICT else pytest.skip)("needs root, debootstrap, iproute2 and lintian")
 
 
 @pytest.fixture(scope="module")

@@ -14,10 +14,11 @@ from stream_crashes import Forgetful
 
 
 @pytest.fixture
-def disk(tmp_path):
+def disk(request, tmp_path):
     program = os.environ.get("MARTLET_FORGETFUL_DISK")
     if not (program and os.access("/dev/fuse", os.W_OK) and shutil.which("fusermount3")):
-        pytest.skip("needs MARTLET_FORGETFUL_DISK, /dev/fuse and fusermount3")
+        missing = pytest.fail if request.config.option.nothing_missing else pytest.skip
+        missing("needs MARTLET_FORGETFUL_DISK, /dev/fuse and fusermount3")
     (tmp_path / "disk").mkdir()
     mounted = Forgetful(program, str(tmp_path / "disk"))
     yield mounted
