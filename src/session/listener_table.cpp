@@ -1,6 +1,7 @@
 #include "session/listener_table.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/go_text.h"
 #include "base/net_address.h"
@@ -108,6 +109,26 @@ void AdaptForMqttWebsocket(const Options& options, const Listeners& listeners,
   terms.info.tls_required = terms.tls != nullptr;
   std::vector<std::string>& mapped = terms.access.certificate_types;
   if (std::ranges::count(mapped, "MQTT") != 0) mapped.emplace_back("MQTT_WS");
+}
+
+// A name that the leaf port takes from a certificate is no secret, so it is no login elsewhere.
+void ProtectLeafCertificateUsers(const LeafOptions& leaves, ListenerTerms& terms) {
+  if (leaves.port == 0 || !leaves.map_certificates) return;
+  std::vector<std::string>& mapped = terms.access.certificate_types;
+  if (std::ranges::count(mapped, terms.connection_type) != 0) return;
+  if (leaves.users.empty()) {
+    mapped.insert(mapped.end(), {"LEAFNODE", "LEAFNODE_WS"});
+    return;
+  }
+  // The port has its own list, whose names files often repeat in the accounts.
+  std::set<std::string_view> names;
+  for (const UserOptions& user : leaves.users) names.insert(user.name);
+  for (UserOptions& user : terms.access.users) {
+    if (user.nkey.empty() && user.password.empty() && user.name != terms.access.no_auth_user &&
+        names.contains(user.name)) {
+      user.connection_types = {"LEAFNODE"};
+    }
+  }
 }
 
 constexpr std::array<ListenerRow, kListenerCount> kListenerRows = {{
@@ -263,6 +284,7 @@ ListenerTerms TermsOf(ListenerId id, const Options& options, const proto::Server
                          .info = info,
                          .own_urls = own_urls};
   RowOf(id).adapt(options, listeners, terms);
+  ProtectLeafCertificateUsers(options.leafnodes, terms);
   return terms;
 }
 
