@@ -397,6 +397,16 @@ bool HasRules(const std::optional<Permissions>& permissions) {
   return permissions && (permissions->publish || permissions->subscribe || permissions->response);
 }
 
+// Keys ignore case, so a variable called PASS reads as the password of a single user.
+void DropPasswordVariable(const Map& map, Authorization& auth) {
+  if (!auth.user.empty() || !auth.users || auth.users->empty()) return;
+  const bool has_setting = std::ranges::any_of(map.entries(), [](const Map::Entry& pair) {
+    const std::string key = LowerCase(pair.key);
+    return (key == "pass" || key == "password") && !pair.value.used_as_variable;
+  });
+  if (!has_setting) auth.password.clear();
+}
+
 // The reference ignores some of what is meant to keep somebody from something. Here a server does
 // not start then, so that nobody believes in a protection that is not there.
 void CheckProtection(const Entry& entry, const Authorization& auth) {
@@ -468,6 +478,7 @@ bool ReadAuthorization(const Entry& entry, Authorization& out) {
   const Map* map = entry.Block();
   if (map == nullptr) return false;
   ReadBlock<Authorization>(kAuthorizationKeys, *map, out, entry.reading);
+  DropPasswordVariable(*map, out);
   if (out.users) ApplyDefaults(*out.users, out.default_permissions);
   ApplyDefaults(out.nkeys, out.default_permissions);
   return true;

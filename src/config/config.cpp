@@ -74,6 +74,10 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   }
   if (!config.system_account.empty()) config.options.system_account = config.system_account;
   if (config.no_system_account) config.options.system_account.clear();
+  if (config.no_system_account && !config.system_account.empty()) {
+    config.ignored.emplace_back(
+        R"("system_account" has no effect beside "no_system_account"; remove one of them)");
+  }
   if (config.options.cluster.name.empty())
     config.options.cluster.name = config.options.gateway.name;
   config.options.access = AccessOf(config);
