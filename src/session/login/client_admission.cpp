@@ -67,7 +67,9 @@ void ClientAdmission::OnConnect(ClientSession& client, proto::ConnectInfo info) 
     if (info.auth_token.empty()) info.auth_token = web->token;
     if (info.jwt.empty()) info.jwt = web->jwt;
   }
-  if (connected_) ClientSubscriber(client).DropAll();
+  // Also before the first CONNECT, subscriptions belong to the user who has made them.
+  const bool may_change_user = HasCredentials(info) && client.listener().directory.required();
+  if (connected_ || may_change_user) ClientSubscriber(client).DropAll();
   client.SetWishes({.verbose = info.verbose,
                     .pedantic = info.pedantic,
                     .echo = info.echo,

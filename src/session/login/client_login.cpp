@@ -7,6 +7,7 @@
 #include "session/client/client_session.h"
 #include "session/login/jwt_login.h"
 #include "session/login/remote_clients.h"
+#include "session/system/system_events.h"
 
 namespace martlet::session {
 namespace {
@@ -27,6 +28,18 @@ CloseReason ReasonOf(auth::Verdict::Fault fault) {
       break;
   }
   return CloseReason::kAuthenticationFailure;
+}
+
+// The holder of a token has none.
+bool HasName(const auth::User& user) {
+  return !user.options.name.empty() || !user.options.nkey.empty();
+}
+
+void TellCalloutOfRefusal(ClientSession& client, CloseReason reason) {
+  ShardContext& context = client.context();
+  const std::string_view name = auth::AccountOf(*context.settings->options.access.auth_callout);
+  if (const auto account = context.accounts.Find(name))
+    TellAccountOfRefusal(client, *account, Name(reason));
 }
 
 }  // namespace
@@ -54,8 +67,15 @@ void ClientLogin::StartClock() {
 
 bool ClientLogin::MayBeginWith(char first) {
   if (std::exchange(begun_, true) || first == 'C' || first == 'c') return true;
+  const Answer answer = Judge();
   awaited_ = false;
-  return Judge() == Answer::kYes;
+  if (answer == Answer::kYes && user_ != nullptr) {
+    proto::ConnectInfo info;
+    info.user = user_->options.name;
+    info.nkey = user_->options.nkey;
+    client_.Identify(info);
+  }
+  return answer == Answer::kYes;
 }
 
 ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
@@ -98,14 +118,18 @@ ClientLogin::Answer ClientLogin::Judge() {
     credentials_.is_nkey_proven = true;
   }
   if (verdict.fault == auth::Verdict::Fault::kNone) {
-    if (jwt_ != nullptr) return jwt_->Recheck();
+    // A reload may have given the leaf port its own users, who then are the only ones.
+    if (jwt_ != nullptr)
+      return directory.takes_jwts() || directory.has_callout() ? jwt_->Recheck() : Answer::kMoved;
     if (directory.takes_jwts()) return JudgeJwt();
   }
   if (GoesToCallout(verdict)) return AskCallout(verdict);
   switch (verdict.kind) {
     case auth::Verdict::Kind::kRefused:
       timer_.Disarm();
-      user_is_gone_ = user_ != nullptr && !directory.Knows(*user_);
+      user_is_gone_ = user_ != nullptr && HasName(*user_) && !directory.Knows(*user_);
+      if (connect_ && directory.has_callout() && verdict.fault != auth::Verdict::Fault::kNone)
+        TellCalloutOfRefusal(client_, refusal_);
       return Answer::kNo;
     case auth::Verdict::Kind::kAccepted:
       // The certificate may name another user now, but as that one it has to connect.
@@ -172,7 +196,7 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
   Accounts& accounts = client_.context().accounts;
   const std::string_view name = AccountNameOf(user.get());
   const AccountId account = name.empty() ? subject::kGlobalAccount : accounts.NumberOf(name);
-  if (!connect_ && account != account_) return Answer::kMoved;
+  if (!connect_ && !awaited_ && account != account_) return Answer::kMoved;
   if (!client_.is_leaf_link()) {  // a link takes its seat when its handshake is complete
     int64_t room = name.empty() ? -1 : user->account.max_connections;
     if (RemoteClients* remote = client_.context().remote_clients)

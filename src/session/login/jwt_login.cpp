@@ -226,8 +226,11 @@ JwtLogin::Answer JwtLogin::AskService() {
   const uint64_t timeout_ms = client_.auth_timeout_ms();
   const int64_t now_ms = base::UnixNanoseconds() / 1'000'000;
   context.operation_steps += kSignatureSteps;
+  proto::ServerInfo server = context.settings->info;
+  // INFO names only a cluster that has a port.
+  if (server.cluster.empty()) server.cluster = context.settings->options.cluster.name;
   absl::StatusOr<auth::CalloutMessage> message =
-      auth::WriteCalloutRequest({.server = context.settings->info,
+      auth::WriteCalloutRequest({.server = server,
                                  .server_tags = context.settings->options.server_tags,
                                  .connect = connect,
                                  .user_key = asked_key_,
