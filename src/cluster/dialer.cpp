@@ -40,7 +40,9 @@ bool Dialer::Start(Target target, uint64_t delay_ms, uint64_t now_ms, Actions& o
   if (!target.configured && loops_.size() >= kLoopsMax && !loops_.contains(key)) return false;
   const auto [at, fresh] = loops_.try_emplace(key);
   Loop& loop = at->second;
-  if (fresh || (target.configured && !loop.target.configured)) {
+  // After a reload, the loop may have the same address with the previous login.
+  const bool is_current = loop.target.configured && IsConfigured(loop.target.url);
+  if (fresh || (target.configured && !is_current)) {
     loop.target = std::move(target);
   } else {
     if (target.gossip_mode == proto::kGossipOverride) loop.target.gossip_mode = target.gossip_mode;
@@ -110,6 +112,7 @@ void Dialer::OnResolved(const Resolved& event, uint64_t now_ms, Actions& out) {
   if (at == loops_.end()) return;
   const std::string failure = LookUpFailure(event, at->second.target.url.hostname());
   if (!failure.empty()) return Fail(at, failure, now_ms, out);
+  if (at->second.target.configured) RememberAddresses(at->second.target.url, event.addresses);
   std::vector<Endpoint> others;
   for (const Endpoint& address : event.addresses) {
     if (!IsOwn(address)) others.push_back(address);
@@ -117,6 +120,21 @@ void Dialer::OnResolved(const Resolved& event, uint64_t now_ms, Actions& out) {
   if (others.empty()) return LookAgain(at, now_ms);
   if (std::exchange(at->second.leads_here, false)) at->second.delay_ms = kRetryDelayMinMs;
   ConnectTo(at, ChooseAddress(others, random_), out);
+}
+
+void Dialer::RememberAddresses(const base::Url& url, const std::vector<Endpoint>& addresses) {
+  std::erase_if(addresses_, [&](const auto& known) {
+    return known.first == url.host ||
+           std::ranges::count(settings_.routes, known.first, &base::Url::host) == 0;
+  });
+  for (const Endpoint& address : addresses) addresses_[url.host].push_back(address.ip);
+}
+
+bool Dialer::HasAddress(const base::Url& url, const std::string& ip) const {
+  if (!IsConfigured(url)) return false;
+  const auto known = addresses_.find(url.host);
+  return known == addresses_.end() ? url.hostname() == ip
+                                   : std::ranges::count(known->second, ip) != 0;
 }
 
 /// A route to ourselves, and nothing to say about. But where servers come and go the name may mean
@@ -295,6 +313,21 @@ void Dialer::Import(handover::Reader& in, const TimeShift& times) {
     loop.leads_here = fields.Flag();
     loop.due_ms = times.Read(fields);
     waiting_.Set(key, loop.due_ms);
+  }
+}
+
+void Dialer::ExportAddresses(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  for (const auto& [host, ips] : addresses_) {
+    out.Text(host);
+    out.Texts(ips);
+  }
+}
+
+void Dialer::ImportAddresses(handover::Reader& in) {
+  for (handover::Reader hosts = in.Group(); hosts.more();) {
+    const std::string host(hosts.Text());
+    addresses_[host] = hosts.Texts();
   }
 }
 

@@ -83,8 +83,12 @@ class Dialer {
   void Export(handover::Writer& out) const;
   /// Leaves it suspended.
   void Import(handover::Reader& in, const TimeShift& times);
+  void ExportAddresses(handover::Writer& out) const;
+  void ImportAddresses(handover::Reader& in);
 
   bool IsConfigured(const base::Url& url) const;
+  /// Whether the host of a configured route is `ip`, or had that address at its last look-up.
+  bool HasAddress(const base::Url& url, const std::string& ip) const;
   /// Whether the last look-up of a configured route found only addresses of this server.
   bool LeadsHere(const base::Url& url) const;
   bool IsOwn(const Endpoint& address) const;
@@ -124,6 +128,7 @@ class Dialer {
   void Fail(Loops::iterator at, const std::string& error, uint64_t now_ms, Actions& out);
   void Wait(Loops::iterator at, uint64_t delay_ms, uint64_t now_ms);
   void LookAgain(Loops::iterator at, uint64_t now_ms);
+  void RememberAddresses(const base::Url& url, const std::vector<Endpoint>& addresses);
   void End(Loops::iterator at);
   bool IsAllowed(const Target& target, Actions& out) const;
   bool ToBeReported(const Loop& loop) const;
@@ -133,6 +138,7 @@ class Dialer {
   const std::set<std::string>& dedicated_;
   base::Random& random_;
   Loops loops_;
+  std::map<std::string, std::vector<std::string>> addresses_;  // of configured routes, by host
   std::map<DialId, std::string> dials_;
   Alarms<std::string> waiting_;
   std::vector<GivenUp> given_up_;

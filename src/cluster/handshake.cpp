@@ -1,5 +1,6 @@
 #include "cluster/handshake.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +21,15 @@ constexpr size_t kStrangersMax = 1024;
 
 bool IsAnyAddress(const std::string& host) {
   return host.empty() || host == "0.0.0.0" || host == "::";
+}
+
+// The id in an INFO proves nothing, so the address counts too.
+bool IsFromConfiguredPeer(MeshCore& core, const Link& link) {
+  const Peer* const peer = core.peers().Find(link.peer_id);
+  return peer != nullptr && std::ranges::any_of(peer->slots, [&](const auto& slot) {
+           const Link& pooled = core.links().at(slot.second);
+           return pooled.configured && core.dialer().HasAddress(pooled.url, link.remote.ip);
+         });
 }
 
 }  // namespace
@@ -71,7 +81,10 @@ void Handshake::BeginDialled(LinkId id, Dialer::Reached reached) {
   link.configured = target.configured;
   link.url = std::move(target.url);
   link.has_url = true;
-  if (!link.configured && link.url.has_user) {  // ours may have changed since it was chosen
+  // Our login may have changed since the target was chosen, or may not have existed then.
+  if (!link.configured &&
+      (link.url.has_user || (target.early_ends > 0 && !settings.user.empty()))) {
+    link.url.has_user = link.url.has_password = true;
     link.url.user = settings.user;
     link.url.password = PasswordToSend(settings);
   }
@@ -142,11 +155,12 @@ bool Handshake::MayConnect(Link& link, const proto::RouteConnect& connect) {
 }
 
 void Handshake::ReloadAuthorization() {
-  // An accepted link counts as solicited once its peer turns out to be a configured one. Where all
-  // servers list each other, that would leave no certificate to be checked.
   const bool checks_all = core_.settings().maps_certificates || core_.settings().checks_known_urls;
   for (auto& [id, link] : core_.links().all()) {
-    if (link.closing() || (checks_all ? link.dialled : link.solicited)) continue;
+    if (link.closing() || link.dialled) continue;
+    // This server would send the new password to a configured address anyway, so closing a route
+    // from there protects nothing, and splits the cluster until the peer has reloaded too.
+    if (!checks_all && link.up() && IsFromConfiguredPeer(core_, link)) continue;
     if ((link.connect_came || link.connect) && authorization_.Check(link)) OnAuthorized(link);
   }
 }

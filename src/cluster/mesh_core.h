@@ -67,6 +67,7 @@ class MeshCore {
 
   /// Use Dial() to start its loops.
   Dialer& dialer() { return dialer_; }
+  const Dialer& dialer() const { return dialer_; }
   /// Does nothing after the mesh has stopped. A server that is apart connects only to configured
   /// routes.
   void Dial(Target target, uint64_t delay_ms);

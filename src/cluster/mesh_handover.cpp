@@ -19,6 +19,7 @@ void Mesh::State::Export(uint64_t now_ms, handover::Writer& out) const {
   audit_.Export(out);
   readiness_.Export(out);
   stream_host_.Export(out);
+  core_.dialer().ExportAddresses(out);
 }
 
 void Mesh::State::Import(handover::Reader& in) {
@@ -34,6 +35,7 @@ void Mesh::State::Import(handover::Reader& in) {
   audit_.Import(fields);
   readiness_.Import(fields);
   stream_host_.Import(fields);
+  core_.dialer().ImportAddresses(fields);
 }
 
 void Mesh::State::Resume() {

@@ -350,8 +350,15 @@ void Mesh::State::Reload(Settings new_settings) {
 void Mesh::State::CloseRemovedRoutes(const Settings& before) {
   for (const base::Url& removed : before.routes) {
     if (Contains(core_.settings().routes, removed)) continue;
+    // A route that only has another login is not removed.
+    const std::vector<base::Url>& routes = core_.settings().routes;
+    const auto successor = std::ranges::find(routes, removed.host, &base::Url::host);
     for (auto& [id, link] : core_.links().all()) {
       if (link.closing() || !link.has_url || !SameUrl(link.url, removed)) continue;
+      if (successor != routes.end()) {
+        link.url = *successor;
+        continue;
+      }
       link.no_redial = true;
       link.afterwards.push_back(
           {.level = LogLevel::kInfo, .link = 0, .text = "Removed route " + removed.Redacted()});

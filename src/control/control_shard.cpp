@@ -387,11 +387,7 @@ void ControlShard::OpenCluster() {
   }
   LOG_INFO(shared_.log, "Listening for route connections on %s",
            base::JoinHostPort(options().cluster.host, cluster_start_.port).c_str());
-  if (options().cluster.tls.insecure) {
-    LOG_WARN(shared_.log,
-             "TLS certificate chain and hostname of solicited routes will not be verified. DO NOT "
-             "USE IN PRODUCTION!");
-  }
+  if (options().cluster.tls.insecure) shared_.log.Write(base::LogLevel::kWarning, kInsecureRoutes);
   cluster_->Open();
   TellRemotes();  // routes that an upgrade has kept cause no event
 }

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "control/control_shard.h"
+#include "control/mesh_settings.h"
 #include "ops/log_options.h"
 #include "transport/pem_files.h"
 
@@ -74,6 +75,8 @@ void ControlShard::Reload() {
   // things as the contents of certificates.
   // Client libraries refuse by themselves what is longer than the last INFO allows.
   const bool tell_clients = reloading_->options.max_payload_bytes != options().max_payload_bytes;
+  if (reloading_->options.cluster.tls.insecure && !options().cluster.tls.insecure)
+    shared_.log.Write(base::LogLevel::kWarning, kInsecureRoutes);
   accounts_.catalog().Configure(reloading_->options);
   resolver_->Reload(reloading_->options, *std::move(resolved));
   accounts_.Flush();

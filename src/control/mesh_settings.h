@@ -12,6 +12,10 @@
 
 namespace martlet::control {
 
+inline constexpr char kInsecureRoutes[] =
+    "TLS certificate chain and hostname of solicited routes will not be verified. DO NOT USE IN "
+    "PRODUCTION!";
+
 /// Derives the settings of the mesh from the options. `name` is the name of the cluster, either
 /// generated (`dynamic`) or configured, and `port` is the bound one.
 cluster::Settings SettingsOf(const session::ServerSettings& server, const std::string& name,

@@ -145,6 +145,32 @@ TEST(Reload, ANewPasswordSendsAwayWhoKnowsOnlyTheOld) {
                                     "#1 close Authentication Failure", "clients 127.0.0.1:21001"}));
 }
 
+TEST(Reload, ANewPasswordKeepsAListedPeerOnlyFromItsAddress) {
+  for (const std::string host : {"127.0.0.1", "127.0.0.9"}) {
+    const auto with = [&](const char* password) {
+      Settings settings =
+          WithRoute(Plain(), std::string("nats://u:") + password + "@" + host + ":21102");
+      settings.user = "u";
+      settings.password = password;
+      return settings;
+    };
+    Script a(with("old"));
+    a.Start();
+    a.Accept(1);
+    a.Hear(1, ConnectOf("B", R"("user":"u","pass":"old")"));
+    a.Hear(1, InfoOf("B"));
+    a.Hear(1, "PONG");
+    a.Dialed(2);
+    a.Hear(2, InfoOf("B"));
+    a.Hear(1, "PONG");
+    a.Take();
+    a.Reload(with("new"));
+    const Lines lines = a.TakeActions();
+    EXPECT_FALSE(Has(lines, "#1 close Route Removed"));
+    EXPECT_EQ(Has(lines, "#1 close Authentication Failure"), host != "127.0.0.1") << host;
+  }
+}
+
 TEST(Reload, AHashedPasswordIsAskedOfEveryOneAgain) {
   Settings settings = Plain();
   settings.user = "u";
