@@ -15,13 +15,13 @@ namespace martlet::config {
 namespace {
 
 constexpr Key<User> kLeafUserKeys[] = {
-    {{"user", "username"}, "string", "", kRestart, &Read<&User::name>, "Name"},
-    {{"password", "pass"}, "string", "", kRestart, &Read<&User::password>, "Password"},
-    {{"account"}, "string", "", kRestart, &Read<&User::account>, "Account"},
+    {{"user", "username"}, "string", "", kHot, &Read<&User::name>, "Name"},
+    {{"password", "pass"}, "string", "", kHot, &Read<&User::password>, "Password"},
+    {{"account"}, "string", "", kHot, &Read<&User::account>, "Account"},
     {{"proxy_required"},
      "boolean",
      "false",
-     kRestart,
+     kHot,
      &Read<&User::proxy_required>,
      "Admit only through a trusted proxy"},
 };
@@ -49,14 +49,14 @@ constexpr Key<Authorization> kLeafAuthorizationKeys[] = {
     {{"user", "username"},
      "string",
      "",
-     kRestart,
+     kHot,
      &Read<&Authorization::user>,
      "Name of the single user"},
-    {{"password", "pass"}, "string", "", kRestart, &Read<&Authorization::password>, "Its password"},
+    {{"password", "pass"}, "string", "", kHot, &Read<&Authorization::password>, "Its password"},
     {{"nkey"},
      "string",
      "",
-     kRestart,
+     kHot,
      [](const Entry& entry, Authorization& out) {
        const std::string* text = entry.String();
        if (text == nullptr) return;
@@ -79,7 +79,7 @@ constexpr Key<Authorization> kLeafAuthorizationKeys[] = {
     {{"users"},
      "array of maps",
      "",
-     kRestart,
+     kHot,
      &ReadLeafUsers,
      "Several users: user, password, account and proxy_required of each"},
     {{"account"},
@@ -193,11 +193,11 @@ constexpr Key<LeafOptions> kLeafKeys[] = {
     {{"port"}, "integer", "0", kRestart, &Read<&LeafOptions::port>,
      "Port for leaf nodes; 0: none, -1: any free one",
      LeafSetting<&LeafOptions::port>(R"(LeafNode: field "Port")")},
-    {{"authorization"}, "map", "", kRestart, &ReadLeafAuthorization,
+    {{"authorization"}, "map", "", kHot, &ReadLeafAuthorization,
      "Who may connect; without users, the same as for clients",
      {kLeafOrder, "LeafNode", &show::LeafAuthorization, "", {}, false, &LeafFieldsRefusal}},
     {{"tls"}, "map", "", kHot, &ReadLeafTls,
-     "TLS for the port; a reload changes certificates and handshake_first",
+     "TLS for the port; a reload changes certificates, pins and handshake_first",
      {kLeafOrder, "LeafNode", &show::LeafTls, "", {}, false, &LeafFieldsRefusal}},
     {{"advertise", "leafnode_advertise"}, "host:port", "", kRestart, &Read<&LeafOptions::advertise>,
      "Address announced to leaf nodes",

@@ -45,7 +45,8 @@ std::string FixedDifference(std::string_view before, std::string_view after) {
     const std::string wanted = FieldOf(after, name);
     if (value == wanted) continue;
     std::string about = "field " + base::GoQuote(name) + ": ";
-    if (name == "Proxy") return about + "only the proxy TLS configuration can be changed";
+    if (name == "Proxy")
+      return about + "only the proxy TLS configuration can be changed, and its login";
     return about.append("old=").append(value).append(", new=").append(wanted);
   }
   return {};
@@ -71,7 +72,12 @@ std::string DialledTlsText(const TlsOptions& tls) {
 std::string RemoteText(const LeafRemoteOptions& remote) {
   using show::Text;
   const LeafProxyOptions& proxy = remote.proxy;
-  const std::string proxy_text = proxy.url + " " + proxy.user + " " + proxy.password;
+  // The blanks keep the digest that earlier versions publish for a proxy without a login.
+  const std::string proxy_text = proxy.url + "  ";
+  const std::string proxy_login =
+      proxy.user.empty()
+          ? ""
+          : Field("ProxyLogin", show::Secret(base::GoQuote(proxy.user) + proxy.password));
   return "Remote=" + base::ShownRemoteName(remote) +
          Field("Key", show::Secret(base::RemoteKey(remote))) +
          Field("NoRandomize", Text(remote.no_randomize)) + Field("Hub", Text(remote.hub)) +
@@ -90,7 +96,7 @@ std::string RemoteText(const LeafRemoteOptions& remote) {
          std::string(kReloadable) + Field("TLS HandshakeFirst", Text(remote.tls.handshake_first)) +
          Field("Compression", CompressionText(remote.compression, remote.rtt_thresholds)) +
          Field("Disabled", Text(remote.disabled)) + Field("TLSConfig", DialledTlsText(remote.tls)) +
-         Field("ProxyTLSConfig", DialledTlsText(proxy.tls));
+         Field("ProxyTLSConfig", DialledTlsText(proxy.tls)) + proxy_login;
 }
 
 // By their names and keys.
@@ -137,7 +143,8 @@ std::string LeafAuthorization(const Options& options) {
                                           base::GoQuote(user.account) + Text(user.proxy_required));
   }
   return "Account=" + leaf.account + Field("ProxyRequired", Text(leaf.proxy_required)) +
-         Field("Users", Text(users)) + Field("AuthTimeout", SecondsText(leaf.auth_timeout));
+         Field("AuthTimeout", SecondsText(leaf.auth_timeout)) + std::string(kReloadable) +
+         Field("Users", Text(users));
 }
 
 std::string LeafCompression(const Options& options) {
@@ -155,8 +162,8 @@ std::string LeafRemotes(const Options& options) {
 std::string LeafTls(const Options& options) {
   const TlsOptions& tls = options.leafnodes.tls;
   return "TLS=" + Text(tls.enabled) + Field("TLSTimeout", SecondsText(tls.timeout)) +
-         Field("TLSMap", Text(options.leafnodes.map_certificates)) +
-         Field("TLSPinnedCerts", Text(tls.pinned_certs)) + std::string(kReloadable) +
+         Field("TLSMap", Text(options.leafnodes.map_certificates)) + std::string(kReloadable) +
+         Field("TLSPinnedCerts", Text(tls.pinned_certs)) +
          Field("HandshakeFirst", Text(tls.handshake_first)) +
          Field("HandshakeFirstFallback", Text(tls.first_fallback)) + Field("TLSConfig", Text(tls));
 }
@@ -187,6 +194,7 @@ std::string LeafRemotesRefusal(const std::string& before, const std::string& aft
 std::vector<std::string> LeafReloadLines(const Change& change) {
   std::vector<std::string> lines;
   if (change.key == "leafnodes.remotes") AddRemoteLines(change, lines);
+  if (change.key == "leafnodes.authorization") lines.emplace_back("Reloaded: LeafNode users");
   if (change.key == "leafnodes.compression") {
     lines.push_back("Reloaded: LeafNode Compression value is: " + change.after);
   }

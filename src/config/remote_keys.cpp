@@ -142,9 +142,9 @@ void ReadProxyText(const Entry& entry, Remote& remote) {
 constexpr Key<Remote> kProxyKeys[] = {
     {{"url"}, "URL", "", kRestart, &ReadProxyText<&LeafProxyOptions::url>,
      "The proxy, with http:// or https://"},
-    {{"username"}, "string", "", kRestart, &ReadProxyText<&LeafProxyOptions::user>,
+    {{"username"}, "string", "", kHot, &ReadProxyText<&LeafProxyOptions::user>,
      "User for basic authentication"},
-    {{"password"}, "string", "", kRestart, &ReadProxyText<&LeafProxyOptions::password>,
+    {{"password"}, "string", "", kHot, &ReadProxyText<&LeafProxyOptions::password>,
      "Its password"},
     {{"timeout"}, "duration", "as dial_timeout", kRestart,
      [](const Entry& entry, Remote& remote) {

@@ -21,8 +21,8 @@ Clients::Clients(session::ShardContext& context) : context_(context) {
 bool Clients::IsSystemLink(delivery::Recipient& client) const {
   const session::LeafLink* const link = AsClient(client).leaf();
   return link != nullptr && link->is_up() &&
-         context_.accounts[AsClient(client).account()].name ==
-             context_.settings->options.system_account;
+         (context_.mqtt != nullptr || context_.accounts[AsClient(client).account()].name ==
+                                          context_.settings->options.system_account);
 }
 
 bool Clients::none() const {
@@ -76,7 +76,8 @@ void Clients::CloseUnpinned(session::ListenerId listener, const std::vector<std:
     const bool is_concerned = listener == session::ListenerId::kLeaves
                                   ? identity.listener() == listener
                                   : !client->is_leaf_link();
-    if (!is_concerned) continue;
+    const session::LeafLink* const link = AsClient(*client).leaf();
+    if (!is_concerned || (link != nullptr && link->solicitation() != nullptr)) continue;
     if (tls == nullptr ? pins.empty() : tls->IsPinned(pins)) continue;
     client->Close(delivery::CloseReason::kTlsHandshakeFailure);
     ++closed;
@@ -134,6 +135,7 @@ void Clients::Perform(monitor::Piece& piece) {
 void Clients::CloseOne() {
   for (const auto& [id, client] : context_.clients) {
     if (client->closing()) continue;  // for a request of the same turn
+    if (context_.mqtt != nullptr && client->is_leaf_link()) continue;  // it carries the wills
     return client->Close(delivery::CloseReason::kServerShutdown);
   }
 }
