@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
+#include <condition_variable>
 #include <cstdio>
 #include <cstring>
 #include <dirent.h>
@@ -11,7 +12,6 @@
 #include <filesystem>
 #include <linux/magic.h>
 #include <mutex>
-#include <semaphore>
 #include <string_view>
 #include <sys/file.h>
 #include <sys/resource.h>
@@ -100,6 +100,27 @@ int64_t ListNames(int fd, std::vector<std::string>& names) {
   return 0;
 }
 
+// A lock that one thread takes and another releases. std::binary_semaphore of libstdc++ can lose a
+// wake-up (GCC bug 104928).
+class CrossThreadLock {
+ public:
+  void Acquire() {
+    std::unique_lock lock(mutex_);
+    released_.wait(lock, [this] { return !is_held_; });
+    is_held_ = true;
+  }
+  void Release() {
+    const std::lock_guard lock(mutex_);
+    is_held_ = false;
+    released_.notify_one();
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable released_;
+  bool is_held_ = false;
+};
+
 }  // namespace
 
 // What all shares of a directory have in common.
@@ -112,7 +133,7 @@ struct FileDisk::Root {
   const base::UniqueFd lock;
   DescriptorReserve descriptors{directory.get(), std::clamp<size_t>(DescriptorLimit() / 16, 4, 16)};
   Trash trash{directory.get(), descriptors};
-  std::binary_semaphore exclusive{1};  // a mutex could not be taken on a helper thread
+  CrossThreadLock exclusive;  // taken on a helper thread
 };
 
 class FileDisk::OpenFile final : public File {
@@ -397,11 +418,11 @@ bool FileDisk::IsMissing(const std::string& path) {
 bool FileDisk::Exclusively(const std::function<bool()>& change) {
   const std::lock_guard lock(exclusive_);
   io_->Call([&] {
-    root_->exclusive.acquire();
+    root_->exclusive.Acquire();
     return 0;
   });
   const bool changed = change();
-  root_->exclusive.release();
+  root_->exclusive.Release();
   return changed;
 }
 
