@@ -36,4 +36,9 @@ double CpuQuota(const ControlGroupFiles& files) {
   return smallest;
 }
 
+size_t ComputingThreadsMax(size_t cpus, double quota) {
+  if (quota > 0 && quota < static_cast<double>(cpus)) cpus = static_cast<size_t>(quota);
+  return std::clamp<size_t>(cpus / 2, 1, 8);
+}
+
 }  // namespace martlet::base

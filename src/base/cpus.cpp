@@ -2,20 +2,14 @@
 
 #include <numeric>
 #include <pthread.h>
-#include <sched.h>
 #include <sys/resource.h>
+
+#include "base/cpu_mask.h"
 
 namespace martlet::base {
 
 std::vector<int> AllowedCpus() {
-  std::vector<int> cpus;
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  if (::sched_getaffinity(0, sizeof set, &set) == 0) {
-    for (int cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
-      if (CPU_ISSET(static_cast<unsigned>(cpu), &set)) cpus.push_back(cpu);
-    }
-  }
+  std::vector<int> cpus = CpuMask::OfThread(0).Cpus();
   if (cpus.empty()) cpus.push_back(0);
   return cpus;
 }
@@ -24,7 +18,7 @@ std::vector<int> AllowedCpus() {
 // thread to CPUs on which shards run.
 std::vector<int> UsableCpus() {
   const std::vector<int> before = AllowedCpus();
-  std::vector<int> all(CPU_SETSIZE);
+  std::vector<int> all(kCpuNumberMax + 1);
   std::iota(all.begin(), all.end(), 0);
   if (PinThisThread(all) != 0) return {};
   std::vector<int> usable = AllowedCpus();
@@ -34,12 +28,7 @@ std::vector<int> UsableCpus() {
 
 int PinThisThread(int cpu) { return PinThisThread(std::vector<int>{cpu}); }
 
-int PinThisThread(const std::vector<int>& cpus) {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  for (const int cpu : cpus) CPU_SET(static_cast<unsigned>(cpu), &set);
-  return ::pthread_setaffinity_np(::pthread_self(), sizeof set, &set);
-}
+int PinThisThread(const std::vector<int>& cpus) { return CpuMask(cpus).Apply(); }
 
 void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), name); }
 

@@ -15,9 +15,14 @@ uint64_t MemoryLimit(const ControlGroupFiles& files) {
     least = std::min<uint64_t>(least, address_space.rlim_cur);
   }
   VisitControlGroups("memory", files, [&](const std::string& folder, bool version_2) {
-    std::ifstream file(folder + (version_2 ? "/memory.max" : "/memory.limit_in_bytes"));
-    uint64_t bytes = 0;
-    if (file >> bytes) least = std::min(least, bytes);  // "max" is no number
+    const auto apply = [&](const char* name) {
+      std::ifstream file(folder + name);
+      uint64_t bytes = 0;
+      if (file >> bytes) least = std::min(least, bytes);  // "max" is no number
+    };
+    apply(version_2 ? "/memory.max" : "/memory.limit_in_bytes");
+    // Above this one the kernel does not kill the process, but slows it to a halt.
+    if (version_2) apply("/memory.high");
   });
   return least;
 }

@@ -4,7 +4,6 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
-#include <sched.h>
 #include <span>
 #include <utility>
 
@@ -36,13 +35,6 @@ int NodeOfCpu(int cpu) {
     if (name.starts_with("node") && absl::SimpleAtoi(name.substr(4), &node)) return node;
   }
   return 0;
-}
-
-bool SetAffinity(const std::vector<int>& cpus) {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  for (const int cpu : cpus) CPU_SET(static_cast<unsigned>(cpu), &set);
-  return ::sched_setaffinity(0, sizeof set, &set) == 0;
 }
 
 /// CPUs by core. The cores of a node follow each other, so that the last ones span few nodes.
@@ -132,11 +124,11 @@ CorePlacement PlaceOnCores(const CpuSet& cpus, unsigned server_cores) {
 ScopedAffinity::ScopedAffinity(const std::vector<int>& cpus) {
   if (cpus.empty()) return;
   std::vector<int> before = base::AllowedCpus();
-  if (SetAffinity(cpus)) before_ = std::move(before);
+  if (base::PinThisThread(cpus) == 0) before_ = std::move(before);
 }
 
 ScopedAffinity::~ScopedAffinity() {
-  if (!before_.empty()) SetAffinity(before_);
+  if (!before_.empty()) base::PinThisThread(before_);
 }
 
 }  // namespace martlet::compare

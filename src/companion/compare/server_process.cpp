@@ -10,7 +10,6 @@
 #include <linux/close_range.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <sched.h>
 #include <string_view>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -20,6 +19,7 @@
 #include <thread>
 #include <unistd.h>
 
+#include "base/cpu_mask.h"
 #include "base/go_text.h"
 
 namespace martlet::compare {
@@ -89,7 +89,7 @@ struct ChildPlan {
   std::vector<std::string> environment_texts;
   std::vector<char*> arguments;
   std::vector<char*> environment;
-  cpu_set_t cpus{};
+  base::CpuMask cpus;
   bool pinned = false;
   pid_t parent = 0;
   int input = -1;
@@ -127,8 +127,7 @@ ChildPlan PlanChild(const StartOptions& options, const Command& command) {
   plan.environment_texts = Environment(options, command);
   for (std::string& entry : plan.environment_texts) plan.environment.push_back(entry.data());
   plan.environment.push_back(nullptr);
-  CPU_ZERO(&plan.cpus);
-  for (const int cpu : options.cpus) CPU_SET(static_cast<unsigned>(cpu), &plan.cpus);
+  plan.cpus = base::CpuMask(options.cpus);
   plan.pinned = !options.cpus.empty();
   plan.parent = ::getpid();
   return plan;
@@ -144,8 +143,7 @@ ChildPlan PlanChild(const StartOptions& options, const Command& command) {
   ::pthread_sigmask(SIG_SETMASK, &none, nullptr);
   for (const int number : {SIGPIPE, SIGINT, SIGTERM, SIGHUP}) ::signal(number, SIG_DFL);
   const bool ready = ::dup2(plan.input, 0) >= 0 && ::dup2(plan.output, 1) >= 0 &&
-                     ::dup2(plan.output, 2) >= 0 &&
-                     (!plan.pinned || ::sched_setaffinity(0, sizeof plan.cpus, &plan.cpus) == 0);
+                     ::dup2(plan.output, 2) >= 0 && (!plan.pinned || plan.cpus.Apply() == 0);
   // Old kernels refuse: then only what was opened without O_CLOEXEC gets through.
   if (ready) ::close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
   if (ready) ::execvpe(plan.arguments[0], plan.arguments.data(), plan.environment.data());

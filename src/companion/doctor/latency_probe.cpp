@@ -21,18 +21,14 @@
 #include <absl/strings/str_cat.h>
 
 #include "base/clock.h"
+#include "base/cpus.h"
 #include "base/unique_fd.h"
 #include "io/loop.h"
 
 namespace martlet::doctor {
 namespace {
 
-bool MoveTo(int cpu) {
-  cpu_set_t mask;
-  CPU_ZERO(&mask);
-  CPU_SET(cpu, &mask);
-  return ::sched_setaffinity(0, sizeof mask, &mask) == 0;
-}
+bool MoveTo(int cpu) { return base::PinThisThread(cpu) == 0; }
 
 // Calls `sample`, which returns nanoseconds, at least once and until the time is over.
 Delay SampleFor(uint64_t duration_ns, const std::function<uint64_t()>& sample) {

@@ -6,7 +6,6 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
-#include <sched.h>
 #include <set>
 #include <string>
 #include <string_view>
@@ -20,6 +19,7 @@
 #include <absl/status/statusor.h>
 #include <absl/strings/str_cat.h>
 
+#include "base/cpu_mask.h"
 #include "base/net_address.h"
 #include "companion/doctor/netlink.h"
 #include "companion/doctor/threads.h"
@@ -147,13 +147,8 @@ host::Cpus AffinityOf(int pid) {
   std::set<int> cpus;
   for (const std::string& tid :
        host::FileTree().List(absl::StrCat("/proc/", pid, "/task")).value_or(host::Texts())) {
-    cpu_set_t mask;
-    if (::sched_getaffinity(static_cast<pid_t>(host::ParseNumber(tid).value_or(-1)), sizeof mask,
-                            &mask) != 0)
-      continue;
-    for (int cpu = 0; cpu < CPU_SETSIZE; ++cpu) {
-      if (CPU_ISSET(cpu, &mask)) cpus.insert(cpu);
-    }
+    const auto thread = static_cast<pid_t>(host::ParseNumber(tid).value_or(-1));
+    for (const int cpu : base::CpuMask::OfThread(thread).Cpus()) cpus.insert(cpu);
   }
   return {cpus.begin(), cpus.end()};
 }

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <sched.h>
 #include <string_view>
 #include <sys/utsname.h>
 #include <system_error>
 #include <unistd.h>
 
+#include "base/cpu_mask.h"
 #include "companion/measure/text_file.h"
 
 namespace martlet::measure {
@@ -22,12 +22,7 @@ std::string Kernel() {
   return std::string(name.sysname) + " " + name.release + " " + name.machine;
 }
 
-unsigned UsableCpus() {
-  cpu_set_t set;
-  CPU_ZERO(&set);
-  if (sched_getaffinity(0, sizeof set, &set) != 0) return 0;
-  return static_cast<unsigned>(CPU_COUNT(&set));
-}
+unsigned UsableCpus() { return static_cast<unsigned>(base::CpuMask::OfThread(0).Cpus().size()); }
 
 /// The value of the first line of cpuinfo or meminfo that begins with `key`.
 std::string_view ColonValue(std::string_view text, std::string_view key) {

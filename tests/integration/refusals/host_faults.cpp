@@ -8,6 +8,7 @@
 //   SLOW_REOPEN    if set, an openat(2) that follows EMFILE is late, as on a busy host
 //   HANG_FILE      while this file exists, syncs, writes and removals of files wait
 //   SHORT_TIMERS   if set, POSIX timers run out after a second
+//   POSSIBLE_CPUS  an affinity mask needs room for so many
 #include <atomic>
 #include <cerrno>
 #include <cstdlib>
@@ -115,5 +116,11 @@ INTERCEPT(int, timer_settime, timer_t timer, int flags, const itimerspec* times,
   itimerspec own = *times;
   if (*Setting("SHORT_TIMERS") != '\0') own.it_value.tv_sec = 1;
   return REAL(timer_settime)(timer, flags, &own, before);
+}
+INTERCEPT(int, sched_getaffinity, pid_t thread, size_t bytes, void* mask) {
+  if (static_cast<long>(8 * bytes) >= NumberOf("POSSIBLE_CPUS"))
+    return REAL(sched_getaffinity)(thread, bytes, mask);
+  errno = EINVAL;
+  return -1;
 }
 // NOLINTEND(bugprone-macro-parentheses,misc-use-internal-linkage,readability-identifier-naming)

@@ -193,3 +193,8 @@ def test_the_index_leaves_room_in_a_limited_address_space(server, mebibytes):
         add_stream(client, "S")
         upgrade(one)
         assert ask(client, "S")["seq"] == 1
+
+
+def test_a_kernel_for_thousands_of_cpus(server, faults):
+    one = server("-m", "-1", env=faults(possible_cpus=8192))
+    assert one.json("/varz")["cores"] == len(os.sched_getaffinity(0))

@@ -45,5 +45,12 @@ TEST_F(CpuQuotaTest, NonsenseIsNoLimit) {
   EXPECT_EQ(Quota(), 0);
 }
 
+TEST(ComputingThreads, AreHalfOfTheCpusOrOfTheQuota) {
+  EXPECT_EQ(ComputingThreadsMax(64, 0), 8U);
+  EXPECT_EQ(ComputingThreadsMax(64, 4.5), 2U);
+  EXPECT_EQ(ComputingThreadsMax(64, 0.5), 1U);
+  EXPECT_EQ(ComputingThreadsMax(6, 100), 3U);
+}
+
 }  // namespace
 }  // namespace martlet::base

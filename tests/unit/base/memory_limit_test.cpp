@@ -30,6 +30,15 @@ TEST_F(MemoryLimitTest, Version2TakesTheLeastOnTheWayUp) {
   EXPECT_EQ(Limit(), 8388608u);
 }
 
+TEST_F(MemoryLimitTest, TheLimitAtWhichTheKernelThrottlesCountsToo) {
+  Write("membership", "0::/pod/box\n");
+  Write("mount/pod/box/memory.max", "33554432\n");
+  Write("mount/pod/box/memory.high", "max\n");
+  EXPECT_EQ(Limit(), 33554432u);
+  Write("mount/pod/memory.high", "16777216\n");
+  EXPECT_EQ(Limit(), 16777216u);
+}
+
 TEST_F(MemoryLimitTest, Version1SaysNoLimitWithAHugeNumber) {
   Write("membership", "9:memory:/a\n4:cpu,cpuacct:/a\n");
   Write("mount/memory/a/memory.limit_in_bytes", "9223372036854771712\n");
