@@ -23,6 +23,9 @@ constexpr uint8_t kKeyUpdate = 24;
 // By the bounds of its fields in section 4.6.1.
 constexpr size_t kTicketBytesMin = 14;
 constexpr size_t kTicketBytesMax = 13 + 255 + 65535 + 65534;
+// Of records in a row that cost work and say nothing. These are OpenSSL's bounds.
+constexpr uint8_t kEmptyRecordsMax = 32;
+constexpr uint8_t kWarningAlertsMax = 4;
 
 const EVP_CIPHER* AeadOf(TlsState::Suite suite) {
   if (suite == TlsState::Suite::kChaCha20) return ::EVP_chacha20_poly1305();
@@ -119,13 +122,18 @@ std::optional<Layer::End> TlsRecordLayer::OnRecord(std::string_view record, Sink
       !Crypt(context, header + kTlsHeaderBytes, inner_bytes, inner.data())) {
     return Fail(Alert::kBadRecordMac, wire);
   }
-  if (inner_bytes > TlsState::kContentBytesMax + 1) return Fail(Alert::kRecordOverflow, wire);
+  if (inner_bytes > size_t{state_.content_bytes_max} + 1) return Fail(Alert::kRecordOverflow, wire);
   std::string_view content(reinterpret_cast<const char*>(inner.data()), inner_bytes);
   const size_t type_at = content.find_last_not_of('\0');
   if (type_at == content.npos) return Fail(Alert::kUnexpectedMessage, wire);
-  if (type_at > state_.content_bytes_max) return Fail(Alert::kRecordOverflow, wire);
   const auto type = static_cast<Content>(content[type_at]);
   content = content.substr(0, type_at);
+  if (!content.empty()) {
+    state_.empty_records = 0;
+    if (type != Content::kAlert) state_.warnings = 0;
+  } else if (state_.empty_records++ >= kEmptyRecordsMax) {
+    return Fail(Alert::kUnexpectedMessage, wire);
+  }
 
   if (state_.receive.sequence >= kRecordsPerKeyMax && !std::exchange(awaits_update_, true))
     state_.due_update = TlsState::Update::kRequesting;
@@ -143,6 +151,8 @@ std::optional<Layer::End> TlsRecordLayer::OnAlert(std::string_view content, Sink
   if (content.empty()) return Fail(Alert::kUnexpectedMessage, wire);
   if (content.size() != 2) return Fail(Alert::kDecodeError, wire);
   const auto alert = static_cast<Alert>(content[1]);
+  if (alert == Alert::kUserCanceled && state_.warnings++ >= kWarningAlertsMax)
+    return Fail(Alert::kUnexpectedMessage, wire);
   has_peer_closed_ = alert == Alert::kCloseNotify;
   if (has_peer_closed_ || alert == Alert::kUserCanceled) return std::nullopt;
   Stop();

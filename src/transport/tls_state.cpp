@@ -70,6 +70,9 @@ void TlsState::Export(handover::Writer& out) {
   out.Text(partial_record);
   out.Text(partial_message);
   out.Number(ticket_bytes_left);
+  if (empty_records == 0 && warnings == 0) return;  // as missing fields are read
+  out.Number(empty_records);
+  out.Number(warnings);
 }
 
 TlsState TlsState::Import(handover::Reader& fields) {
@@ -91,6 +94,8 @@ TlsState TlsState::Import(handover::Reader& fields) {
   state.partial_record = fields.Text();
   state.partial_message = fields.Text();
   state.ticket_bytes_left = fields.As<uint32_t>();
+  state.empty_records = fields.As<uint8_t>();
+  state.warnings = fields.As<uint8_t>();
   if (!is_valid || state.partial_record.size() >= state.NextRecordBytes({}) ||
       state.partial_message.size() > 4) {
     fields.Fail("a TLS connection has an invalid state");

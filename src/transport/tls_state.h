@@ -61,6 +61,8 @@ struct TlsState {
   std::string partial_record;      // not decrypted yet
   std::string partial_message;     // up to the four bytes of a handshake message's header
   uint32_t ticket_bytes_left = 0;  // to skip
+  uint8_t empty_records = 0;       // in a row
+  uint8_t warnings = 0;            // alerts since the last other content
 };
 
 }  // namespace martlet::transport

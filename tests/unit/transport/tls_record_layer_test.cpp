@@ -477,6 +477,12 @@ TEST(TlsCaptureTest, TheNegotiatedFragmentLengthStays) {
   server = TlsEnd(state);
   server.Feed(TlsForger(Mirrored(state)).Seal(std::string(513, 'x') + "\x17"));
   EXPECT_EQ(server.end, "read error: local error: tls: record overflow");
+  for (const size_t padding : {511U, 512U}) {
+    server = TlsEnd(state);
+    server.Feed(TlsForger(Mirrored(state)).Seal("x\x17" + std::string(padding, '\0')));
+    EXPECT_EQ(server.plain + server.end,
+              padding == 511 ? "x" : "read error: local error: tls: record overflow");
+  }
 }
 
 TEST(TlsCaptureTest, RecordsMayComeWithTheEndOfTheHandshake) {
@@ -526,7 +532,16 @@ std::vector<ForgedInput> ForgedInputs() {
   const std::string update = "\x18\0\0\1\0"s;
   const std::string full(16384, 'x');
   const std::string unexpected = "|failed|unexpected message";
+  const auto twice_before_data = [](size_t count, const std::string& record) {
+    std::vector<std::string> records(2 * (count + 1), record);
+    records[count] = records.back() = "a\x17";
+    return records;
+  };
   return {
+      {"many empty records", twice_before_data(32, "\x17"), "aa||"},
+      {"too many empty records", twice_before_data(33, "\x17"), unexpected},
+      {"many warnings", twice_before_data(4, "\1\x5a\x15"), "aa||"},
+      {"too many warnings", twice_before_data(5, "\1\x5a\x15"), unexpected},
       {"padding", {"a\x17\0\0\0"s, "\x17", "\x17\0"s, "b\0\x17"s}, "ab\0||"s},
       {"the longest content", {full + "\x17"}, full + "||"},
       {"longer content", {full + "x\x17"}, "|failed|record overflow"},
