@@ -62,14 +62,16 @@ Fetched::State ReadFetchedParts(std::string_view bytes, bool is_closed, Fetched&
   // It goes into the log.
   std::ranges::replace_if(
       out.status, [](char c) { return c < ' ' || c > '~'; }, '?');
-  if (!out.is_ok()) return State::kComplete;
+  if (!out.is_ok() && !out.is_redirect()) return State::kComplete;
   std::optional<size_t> length;
   bool is_chunked = false;
   while ((line = TakeFetchedLine(bytes)) && !line->empty()) {
     const size_t colon = line->find(':');
-    if (colon == line->npos) return State::kMalformed;
+    if (colon == line->npos) continue;  // the rest of a folded header
     const std::string_view value = base::Trim(line->substr(colon + 1));
-    if (base::EqualNoCase(line->substr(0, colon), "content-length")) {
+    if (out.is_redirect()) {
+      if (base::EqualNoCase(line->substr(0, colon), "location")) out.location = value;
+    } else if (base::EqualNoCase(line->substr(0, colon), "content-length")) {
       length = FetchedSize(value, 10);
       if (!length) return State::kMalformed;
     } else if (base::EqualNoCase(line->substr(0, colon), "transfer-encoding")) {
@@ -78,6 +80,7 @@ Fetched::State ReadFetchedParts(std::string_view bytes, bool is_closed, Fetched&
     }
   }
   if (!line) return State::kIncomplete;
+  if (out.is_redirect()) return State::kComplete;
   if (is_chunked) return ReadFetchedChunks(bytes, out.body);
   if (length ? bytes.size() < *length : !is_closed) return State::kIncomplete;
   out.body = bytes.substr(0, length.value_or(bytes.size()));

@@ -1,6 +1,7 @@
 // The claims of an account behind the signature, and the HTTP response in which its JWT may come.
 //
-// Input: one byte: odd for version 1; then the member `nats`. The same text is read as a response.
+// Input: one byte: odd for version 1; then the member `nats`. The same text is read as a response,
+// and as the location of a redirect.
 // Held to be true: a catalog takes every valid account, with one place for the token of each
 // import.
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include "accounts/catalog.h"
 #include "base/check.h"
 #include "http/fetched.h"
+#include "http/target.h"
 #include "input.h"
 #include "resolver/account_jwt.h"
 
@@ -23,6 +25,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const int64_t version = input.Byte() % 2 == 1 ? 1 : 2;
   const std::string text(input.Rest());
   CHECK(http::ReadFetched(text, /*is_closed=*/true).state != http::Fetched::State::kIncomplete);
+  if (const auto next = http::Target::Parse("http://a/b/c?d")->Follow(text)) {
+    CHECK(next->resource.starts_with('/'));
+    CHECK((next->url.host + next->resource).find_first_of(" \r\n") == std::string::npos);
+  }
 
   resolver::AccountJwt jwt = resolver::ReadAccount(
       {.claims = "{}", .nats = text, .version = version, .subject = kAccount});

@@ -36,6 +36,13 @@ TEST(Fetched, WithoutALengthEndsWithTheConnection) {
   EXPECT_EQ(ReadFetched("HTTP/1.0 200 OK\r\n\r\nab", true).body, "ab");
 }
 
+TEST(Fetched, ARedirectEndsWithItsHead) {
+  const std::string head = "HTTP/1.1 308 X\r\nContent-Length: 9\r\nA: b\r\n c\r\nlocation: /x\r\n";
+  EXPECT_EQ(ReadFetched(head, false).state, Fetched::State::kIncomplete);
+  EXPECT_EQ(ReadFetched(head + "\r\n", false).state, Fetched::State::kComplete);
+  EXPECT_EQ(ReadFetched(head + "\r\n", false).location, "/x");
+}
+
 TEST(Fetched, AFailureHasAPrintableStatus) {
   const Fetched fetched = ReadFetched("HTTP/1.1 404 Not\x1b Found\r\n", false);
   EXPECT_FALSE(fetched.is_ok());
