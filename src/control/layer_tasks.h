@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -13,6 +12,8 @@
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "shard/control_messages.h"
+#include "transport/responder_load.h"
+#include "transport/task_queue.h"
 
 namespace martlet::control {
 
@@ -20,17 +21,18 @@ namespace martlet::control {
 /// that it came from. A signature can take milliseconds, and thousands of clients may reconnect at
 /// once. Tasks that wait for another machine (an OCSP responder) have other threads, and each
 /// machine gets only some of those, so that a silent one delays nobody who does not need it.
+/// TaskQueue decides the order of both kinds.
 ///
 /// Ownership:  borrows the control shard's loop, outbox and log.
-/// Bound:      kQueuedMax tasks for each machine wait for a thread; more go back without a run.
+/// Bound:      kQueuedMax tasks for each machine wait for a thread; more of clients go back without
+/// a
+///             run.
 /// Thread:     the control shard's.
 /// Lifetime:   after Close() until closed(). The destructor waits for the tasks that have begun,
 ///             because they use OpenSSL, which exit() may tear down, but not for another
 ///             machine.
 class LayerTasks {
  public:
-  static constexpr size_t kWaitingThreadsMax = 64;
-  static constexpr size_t kThreadsPerMachine = 16;
   static constexpr size_t kQueuedMax = 8192;
 
   LayerTasks(io::Loop& loop, delivery::ShardOutbox& outbox, base::Log& log);
@@ -53,21 +55,27 @@ class LayerTasks {
   };
   struct Machine {
     size_t running = 0;
-    std::deque<Job> queued;
+    transport::TaskQueue<Job> queued;
+    std::shared_ptr<transport::ResponderLoad> load = std::make_shared<transport::ResponderLoad>();
   };
 
   static Job Work(const Job& job);
   void OnReady(const io::Completion& done);
   void OnWaited(const io::Completion& done);
+  void StartComputing();
   void StartQueued(const std::string& awaited);
   void HandBack(const Job& job);
 
   io::Loop& loop_;
   delivery::ShardOutbox& outbox_;
   base::Log& log_;
+  const size_t computing_threads_;
+  const size_t threads_per_machine_;
+  transport::TaskQueue<Job> queued_;  // for worker_
+  size_t computing_ = 0;              // jobs that worker_ has
   Worker<Job, Job> worker_;
   Worker<Job, Job> waiter_;
-  std::map<std::string, Machine> machines_;  // those that are awaited
+  std::map<std::string, Machine> machines_;  // those that are awaited or overloaded
   bool closing_ = false;
   io::Operation ready_ = io::Operation::Bind<&LayerTasks::OnReady>(this);
   io::Operation waited_ = io::Operation::Bind<&LayerTasks::OnWaited>(this);

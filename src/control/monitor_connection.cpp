@@ -38,11 +38,13 @@ bool MonitorConnection::Decode(std::string_view bytes) {
     end = tls_->Finish(*task, push, append);
   }
   const bool sent = SendNow(wire);
-  if (!end && sent) return true;
+  // After a close_notify, the requests before it are still answered.
+  if (end && end->reason == proto::CloseReason::kClientClosed) input_ended_ = true;
+  if (sent && (!end || input_ended_)) return true;
   if (end && !end->error.empty()) port_.LogTlsError(fd_.get(), end->error);
   keeps_alive_ = false;
   tls_.reset();
-  Linger();
+  state_ == State::kReading ? Linger() : Shut();
   return false;
 }
 
@@ -77,7 +79,12 @@ void MonitorConnection::Read() {
 }
 
 void MonitorConnection::WaitForMore() {
-  if (input_ended_) return Shut();
+  if (input_ended_) {
+    if (tls_ != nullptr)
+      tls_->Close(proto::CloseReason::kClientClosed,
+                  [this](std::string_view last) { SendNow(last); });
+    return Shut();
+  }
   // From its first byte on: whoever sends the head byte by byte gets no more time for it.
   if (parser_.in_request() && !std::exchange(in_request_, true)) {
     port_.timers().Arm(timer_, kHeadMs);
@@ -87,7 +94,7 @@ void MonitorConnection::WaitForMore() {
 
 void MonitorConnection::OnReceive(const io::Completion& done) {
   if (done.result > 0) {
-    if (state_ == State::kLingering || state_ == State::kShut) return;
+    if (state_ == State::kLingering || state_ == State::kShut || input_ended_) return;
     if (tls_ == nullptr) {
       parser_.Push(done.data);
     } else if (!Decode(done.data)) {

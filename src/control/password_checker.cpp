@@ -1,31 +1,22 @@
 #include "control/password_checker.h"
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "auth/bcrypt.h"
+#include "base/cpu_quota.h"
 #include "base/cpus.h"
 
 namespace martlet::control {
-namespace {
-
-// Enough to let thousands of users in after a restart within some seconds.
-size_t ThreadsMax() { return std::clamp<size_t>(base::AllowedCpus().size() / 2, 1, 8); }
-
-// Strangers can keep these threads busy for as long as they like. The shards go first.
-constexpr int kNiceOfLogins = 19;
-
-}  // namespace
 
 PasswordChecker::PasswordChecker(io::Loop& loop, const base::TimerWheel& timers,
                                  delivery::ShardOutbox& outbox)
     : loop_(loop),
       timers_(timers),
       outbox_(outbox),
-      threads_max_(ThreadsMax()),
+      threads_max_(base::ComputingThreadsMax(base::AllowedCpus().size(), base::CpuQuota())),
       worker_("logins", &PasswordChecker::Compare, threads_max_, OpenWork::kAbandon,
-              kNiceOfLogins) {}
+              Scheduling::kBatch) {}
 
 PasswordChecker::Result PasswordChecker::Compare(
     const auth::PasswordQueue::Comparison& comparison) {

@@ -27,10 +27,8 @@ class UrlSource {
   absl::StatusOr<std::string> Fetch(std::string_view account, uint64_t due_ns) const;
 
  private:
-  std::string Request(std::string_view account) const;
-
   base::Url url_;                                     // its path ends with a slash
-  std::shared_ptr<const transport::TlsContext> tls_;  // null: http
+  std::shared_ptr<const transport::TlsContext> tls_;  // null: http without `resolver_tls`
 };
 
 }  // namespace martlet::control

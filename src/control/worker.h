@@ -9,8 +9,8 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <sched.h>
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 #include <thread>
 #include <unistd.h>
 #include <utility>
@@ -27,6 +27,10 @@ namespace martlet::control {
 /// What the destructor of a Worker does about a question that is being answered.
 enum class OpenWork : uint8_t { kAbandon, kAwait };
 
+/// A thread with kBatch does not take the CPU from a shard when it wakes up, but gets its full
+/// share. A higher nice value would also put it behind all other programs of a busy host.
+enum class Scheduling : uint8_t { kUsual, kBatch };
+
 /// Answers questions on its own threads, one at a time on each. A thread is started when a question
 /// arrives and no thread is free. While the system refuses even the first, Ask() does the work.
 ///
@@ -41,13 +45,12 @@ class Worker {
   using Find = Answer (*)(const Question& question);
 
   /// `name` is shown by ps and top, and has at most 15 bytes. `find` is the function that blocks.
-  /// `nice` is the priority of the threads; 0: that of the owner.
   Worker(const char* name, Find find, size_t threads_max = 1,
-         OpenWork open_work = OpenWork::kAbandon, int nice = 0)
+         OpenWork open_work = OpenWork::kAbandon, Scheduling scheduling = Scheduling::kUsual)
       : desk_(std::make_shared<Desk>(name, find)),
         threads_max_(threads_max),
         open_work_(open_work),
-        nice_(nice) {}
+        scheduling_(scheduling) {}
   ~Worker() {
     bool abandons = false;
     {
@@ -69,13 +72,25 @@ class Worker {
       open = desk_->questions.size() + desk_->busy;
     }
     if (threads_.size() < std::min(open, threads_max_)) {
-      (void)base::StartThread(threads_, [desk = desk_, nice = nice_] { desk->Work(nice); });
+      (void)base::StartThread(threads_, [desk = desk_, how = scheduling_] { desk->Work(how); });
     }
     if (threads_.empty()) {
       std::unique_lock lock(desk_->mutex);
       return desk_->AnswerNext(lock);
     }
     desk_->asked.notify_one();
+  }
+  /// Lets all but `kept` threads end. REQUIRES: no question is open, and no task is due.
+  void ReleaseThreads(size_t kept) {
+    if (threads_.size() <= kept) return;
+    {
+      const std::lock_guard lock(desk_->mutex);
+      for (; threads_.size() > kept; threads_.pop_back()) {
+        desk_->released.push_back(threads_.back().get_id());
+        threads_.back().detach();
+      }
+    }
+    desk_->asked.notify_all();
   }
   /// Has each of its threads call `task` once, between two questions.
   void RunOnEachThread(void (*task)()) {
@@ -107,17 +122,22 @@ class Worker {
       if (!ready) base::EndWithReason("cannot create an eventfd: " + base::GoErrno(errno));
     }
 
-    void Work(int nice) {
+    void Work(Scheduling scheduling) {
       base::NameThisThread(name);
-      if (nice != 0) ::setpriority(PRIO_PROCESS, 0, nice);  // of this thread alone
+      if (scheduling == Scheduling::kBatch && ::sched_getscheduler(0) == SCHED_OTHER) {
+        const sched_param none = {};
+        ::sched_setscheduler(0, SCHED_BATCH, &none);  // of this thread alone
+      }
       std::unique_lock lock(mutex);
       const std::thread::id self = std::this_thread::get_id();
       const auto has_task = [&] { return std::ranges::count(tasks_due, self) > 0; };
+      const auto leaves = [&] { return ends || std::ranges::count(released, self) > 0; };
       for (;;) {
-        asked.wait(lock, [&] { return ends || has_task() || !questions.empty(); });
-        if (ends) return;
+        asked.wait(lock, [&] { return leaves() || has_task() || !questions.empty(); });
+        if (leaves()) break;
         has_task() ? RunTask(self, lock) : AnswerNext(lock);
       }
+      std::erase(released, self);  // the next thread may get this id
     }
 
     void RunTask(std::thread::id self, std::unique_lock<std::mutex>& lock) {
@@ -150,6 +170,7 @@ class Worker {
     std::vector<Answer> answers;
     void (*task)() = nullptr;
     std::vector<std::thread::id> tasks_due;
+    std::vector<std::thread::id> released;
     size_t busy = 0;  // threads
     bool ends = false;
   };
@@ -157,7 +178,7 @@ class Worker {
   const std::shared_ptr<Desk> desk_;
   const size_t threads_max_;
   const OpenWork open_work_;
-  const int nice_;
+  const Scheduling scheduling_;
   std::vector<std::thread> threads_;
 };
 

@@ -182,6 +182,9 @@ class ClientConnection::Opening final : public transport::TlsHost,
     const bool has_tls = connection_.session_.identity().tls() != nullptr || requires_tls_;
     return (has_tls ? handover::kTls : 0) | (websocket_ != nullptr ? handover::kWebsocket : 0);
   }
+  bool lacks_tls() const {
+    return requires_tls_ && connection_.session_.identity().tls() == nullptr;
+  }
   std::string PeerText() const { return connection_.session_.identity().PeerText(); }
   void LogError(const std::string& line) {
     session().context().log.Write(base::LogLevel::kError, line);
@@ -228,12 +231,18 @@ class ClientConnection::Opening final : public transport::TlsHost,
       return Greet();
     }
     if (proxy_ != nullptr) return OnProxyTimeout();
-    if (tls_ == nullptr) return session().Close(CloseReason::kReadError);
+    if (tls_ == nullptr) {  // the WebSocket port
+      if (lacks_tls()) LogTlsTimeout();
+      return session().Close(CloseReason::kReadError);
+    }
     const auto plain = [this](std::string_view bytes) { session().OnBytes(bytes, nullptr); };
     if (tls_->OnTimeout(plain)) return;
+    LogTlsTimeout();
+    session().Close(CloseReason::kTlsHandshakeFailure);
+  }
+  void LogTlsTimeout() {
     connection_.LogEnd({.error = "TLS handshake error: read tcp ->" + PeerText() + ": i/o timeout",
                         .level = base::LogLevel::kDebug});
-    session().Close(CloseReason::kTlsHandshakeFailure);
   }
 
   void OnProxyTimeout() {
@@ -330,6 +339,11 @@ void ClientConnection::Import(handover::Reader& in) {
 
 void ClientConnection::LeaveBooks() {
   const bool is_link = session_.leaf() != nullptr;
+  // Such as a leaf node that has waited in vain for an INFO, because only the hub has TLS first.
+  if (is_link && opening_ != nullptr && opening_->lacks_tls() &&
+      session_.close_reason() == CloseReason::kClientClosed) {
+    LogEnd({.error = "TLS handshake error: EOF"});
+  }
   opening_.reset();
   if (session_.linked()) shard_.RecordClosed(session_);  // else it has not begun
   session_.Detach();

@@ -36,6 +36,7 @@ class ClientConnection final : public Connection {
   handover::Features session_needs() const override {
     return session::ClientHandover::Needs(session_);
   }
+  bool comes_in_waves() const override { return true; }
   void LeaveBooks() override;
   void LogEnd(const transport::Layer::End& end) override;
 

@@ -134,8 +134,8 @@ void Connection::OnReceive(const io::Completion& done) {
 }
 
 void Connection::Decode(std::string_view bytes) {
-  if (layered_->closed) return;
-  if (layered_->in_task) {
+  if (layered_->closed || session_.closing()) return;
+  if (layered_->task != nullptr) {
     layered_->held_bytes += bytes.size();
     session_.Touch();
   }
@@ -144,16 +144,25 @@ void Connection::Decode(std::string_view bytes) {
 
 void Connection::FinishTask(transport::Layer::Task& task) {
   if (state_ != State::kOpen || layered_->closed) return;
-  layered_->in_task = false;
+  layered_->task = nullptr;
   layered_->held_bytes = 0;
   session_.Touch();
-  Decoded([&](auto plain, auto wire) { return layered_->layer->Finish(task, plain, wire); });
+  Decoded([&](auto plain, auto wire) {
+    return layered_->layer->Finish(task, plain, [&](std::string_view answer) {
+      layered_->has_answered = true;
+      wire(answer);
+    });
+  });
 }
 
 void Connection::Offload() {
   auto task = layered_->layer->TakeTask();
   if (task == nullptr) return;
-  layered_->in_task = true;
+  using Lane = transport::Layer::Task::Lane;
+  task->lane = !comes_in_waves()        ? Lane::kServer
+               : layered_->has_answered ? Lane::kBegun
+                                        : Lane::kNew;
+  layered_->task = task;
   shard_.Offload(*this, std::move(task));
 }
 
@@ -170,7 +179,8 @@ void Connection::Decoded(Decoding decode) {
     if (is_idle && layered_->layer->is_transparent()) layered_.reset();
     return;
   }
-  layered_->closed = true;  // what the session still has to say comes too late
+  // What the session still has to say comes too late, unless it has found a fault first.
+  layered_->closed = !session_.closing() || end->reason != CloseReason::kReadError;
   if (!end->error.empty()) LogEnd(*end);
   if (end->reason != CloseReason::kClientClosed) return session_.Close(end->reason);
   // Like the end of the socket: a paused session may still hold input from before it.
@@ -248,7 +258,7 @@ void Connection::SettleInput() {
     if (shard_.ManyAwaitTurns() && receive_.in_flight()) shard_.loop().Cancel(receive_);
     return;
   }
-  if (layered_ != nullptr && layered_->in_task) {
+  if (layered_ != nullptr && layered_->task != nullptr) {
     // Messages may have come with the end of the handshake, so the end of the input waits.
     if (layered_->held_bytes > kHeldBytesMax && receive_.in_flight())
       shard_.loop().Cancel(receive_);
@@ -348,7 +358,8 @@ void Connection::BeginClose() {
   CloseOnExec();
   shard_.Measured(delivery::Labour::kClosing, [this] { LeaveBooks(); });
   const CloseReason reason = session_.close_reason();
-  const bool has_output = !session_.outbound().empty() || !wire().empty();
+  const bool ends_layer = layered_ != nullptr && BeginLayerClose();
+  const bool has_output = ends_layer || !session_.outbound().empty() || !wire().empty();
   // The layer may have an answer to what it could not read.
   const bool flushes =
       proto::FlushesOutput(reason) || (layered_ != nullptr && reason == CloseReason::kReadError);
@@ -357,6 +368,19 @@ void Connection::BeginClose() {
     return Shut();
   }
   state_ = State::kFlushing;  // SettleOutput goes on
+}
+
+bool Connection::BeginLayerClose() {
+  if (layered_->task != nullptr) layered_->task->Abandon();
+  if (!layered_->closed) {
+    // The client has said goodbye within its protocol, as MQTT does.
+    return session_.close_reason() == CloseReason::kClientClosed && !input_end_;
+  }
+  // A layer has ended the input, and TLS still owes its close_notify (RFC 8446 section 6.1). With
+  // this reason a WebSocket adds no frame.
+  layered_->layer->Close(CloseReason::kReadError,
+                         [this](std::string_view last) { layered_->wire.Append(last); });
+  return false;
 }
 
 void Connection::OnFlushed() {

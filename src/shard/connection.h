@@ -132,6 +132,9 @@ class Connection : public delivery::Transport {
   void Open();
   /// Unregisters the session from the shard, once. After that, only the socket has work left.
   virtual void LeaveBooks() = 0;
+  /// Whether thousands of its kind may connect at once. The handshakes of others do not wait for
+  /// theirs.
+  virtual bool comes_in_waves() const { return false; }
   /// Logs why the layer has ended the connection.
   virtual void LogEnd(const transport::Layer::End& end);
 
@@ -144,9 +147,10 @@ class Connection : public delivery::Transport {
     Layered(std::unique_ptr<transport::Layer> its_layer, delivery::ChunkPool& pool)
         : layer(std::move(its_layer)), wire(pool) {}
     const std::unique_ptr<transport::Layer> layer;
-    delivery::Outbound wire;  // encoded output
-    bool closed = false;      // nothing is decoded or encoded any more
-    bool in_task = false;     // the layer holds its input until FinishTask()
+    delivery::Outbound wire;                       // encoded output
+    bool closed = false;                           // nothing is decoded or encoded any more
+    bool has_answered = false;                     // a task has produced output
+    std::shared_ptr<transport::Layer::Task> task;  // the layer holds its input until FinishTask()
     size_t held_bytes = 0;
   };
   // So much encoded output waits for the socket, and one message more. The rest waits in the
@@ -178,6 +182,8 @@ class Connection : public delivery::Transport {
 
   void CloseOnExec();
   void BeginClose();
+  /// Returns whether the layer has to write its end after the session's output.
+  bool BeginLayerClose();
   void SettleInput();
   void SettleOutput();
   void SendSome();

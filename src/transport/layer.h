@@ -1,6 +1,7 @@
 // A layer between a socket and the protocol on it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -19,6 +20,8 @@
 #include "proto/close_reason.h"
 
 namespace martlet::transport {
+
+class ResponderLoad;
 
 /// Decodes the input of one connection, and encodes its output. It touches no socket.
 ///
@@ -45,14 +48,26 @@ class Layer {
   /// A part of the decoding that takes about a millisecond, or longer.
   class Task {
    public:
+    /// For TaskQueue: a client that has had no answer yet, one that has, or another server.
+    enum class Lane : uint8_t { kNew, kBegun, kServer };
+
     virtual ~Task() = default;
     /// On any thread.
     virtual void Run() = 0;
     /// Names the other machine for which Run() waits, perhaps for seconds. Empty: it only computes.
     /// Such a task comes back without having run if too many others wait already.
     virtual std::string_view awaited() const { return {}; }
+    /// Its connection has closed, so it need neither run nor come back. On any thread; relaxed,
+    /// because an old value only wastes a run.
+    void Abandon() { is_abandoned_.store(true, std::memory_order_relaxed); }
+    bool is_abandoned() const { return is_abandoned_.load(std::memory_order_relaxed); }
 
+    Lane lane = Lane::kNew;
+    std::shared_ptr<ResponderLoad> load;   // of the awaited() machine; set before Run()
     std::vector<base::LogNotice> notices;  // for the server's log, after Run()
+
+   private:
+    std::atomic<bool> is_abandoned_{false};
   };
   /// Returns the task that must run before the layer can continue, or null. Call it after Open(),
   /// Decode() and Finish(). Input is kept until Finish().

@@ -1,10 +1,12 @@
 transport_needs = [precompiled_dep, http_dep, proto_dep, s2_dep, openssl_dep, zlib_dep]
 # What runs for a start, a reload or a handshake.
 transport_cold_lib = static_library('transport_cold',
+  'blocking_socket.cpp',
   'certificate.cpp',
   'certificate_chain.cpp',
   'certificate_choice.cpp',
   'certificate_files.cpp',
+  'http_client.cpp',
   'layer_import.cpp',
   'name_constraints.cpp',
   'ocsp_cache.cpp',

@@ -28,6 +28,26 @@ bool IsSignedFor(OCSP_BASICRESP* response, X509* issuer) {
   return ::OCSP_basic_verify(response, signers.get(), trusted.get(), OCSP_NOEXPLICIT) == 1;
 }
 
+// The responder chooses the hash with which it names the issuer.
+bool IsAbout(const OCSP_SINGLERESP* single, const X509* certificate, const X509* issuer) {
+  auto* const named = const_cast<OCSP_CERTID*>(::OCSP_SINGLERESP_get0_id(single));
+  ASN1_OBJECT* algorithm = nullptr;
+  ::OCSP_id_get0_info(nullptr, &algorithm, nullptr, nullptr, named);
+  const EVP_MD* const hash = EVP_get_digestbyobj(algorithm);
+  if (hash == nullptr) return false;
+  const OcspPtr<OCSP_CERTID> id(::OCSP_cert_to_id(hash, certificate, issuer));
+  return id != nullptr && ::OCSP_id_cmp(id.get(), named) == 0;
+}
+
+OCSP_SINGLERESP* FindResponseAbout(OCSP_BASICRESP* all, const X509* certificate,
+                                   const X509* issuer) {
+  for (int i = 0; i < ::OCSP_resp_count(all); ++i) {
+    OCSP_SINGLERESP* const single = ::OCSP_resp_get0(all, i);
+    if (IsAbout(single, certificate, issuer)) return single;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 std::vector<std::string> OcspResponders(X509* certificate) {
@@ -71,14 +91,11 @@ absl::StatusOr<OcspStatus> ReadOcspResponse(std::string_view bytes, const X509* 
   }
   const OcspPtr<OCSP_BASICRESP> basic(::OCSP_response_get1_basic(response.get()));
   if (!IsSignedFor(basic.get(), issuer)) return wrong("bad OCSP signature");
-  const OcspPtr<OCSP_CERTID> id(::OCSP_cert_to_id(nullptr, certificate, issuer));
-  int status = V_OCSP_CERTSTATUS_UNKNOWN;
+  OCSP_SINGLERESP* const single = FindResponseAbout(basic.get(), certificate, issuer);
+  if (single == nullptr) return wrong("no response for the certificate");
   ASN1_GENERALIZEDTIME* since = nullptr;
   ASN1_GENERALIZEDTIME* next = nullptr;
-  if (id == nullptr || ::OCSP_resp_find_status(basic.get(), id.get(), &status, nullptr, nullptr,
-                                               &since, &next) != 1) {
-    return wrong("no response for the certificate");
-  }
+  const int status = ::OCSP_single_get0_status(single, nullptr, nullptr, &since, &next);
   ::ERR_clear_error();
   using enum OcspStatus::Kind;
   return OcspStatus{.kind = status == V_OCSP_CERTSTATUS_GOOD      ? kGood

@@ -1,6 +1,7 @@
 #include "transport/ocsp_peer_check.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -47,7 +48,6 @@ std::vector<base::LogNotice> OcspPeerCheck::TakeNotices() { return std::exchange
 
 void OcspPeerCheck::Advance() {
   while (!rejects_ && urls_.empty() && at_ + 1 < chain_.size()) Begin();
-  deadline_ = std::chrono::steady_clock::now() + options_.timeout;
 }
 
 void OcspPeerCheck::Begin() {
@@ -59,20 +59,29 @@ void OcspPeerCheck::Begin() {
   subject_ = own.short_subject;
   key_ = own.sha256;  // it covers the signature, and so the issuer's key
   was_revoked_ = false;
+  inconclusive_.clear();
   JudgeByCache();
 }
 
-void OcspPeerCheck::Ask() {
+void OcspPeerCheck::Ask(ResponderLoad& load) {
   // Another connection may have asked while this one waited for a thread.
   if (!JudgeByCache()) {
     notices_.push_back({LogLevel::kDebug, "Trying OCSP responder url [" + urls_.front() + "]"});
     const absl::StatusOr<std::string> bytes = GetOcspResponse(
-        urls_.front(), MakeOcspRequest(chain_[at_].get(), chain_[at_ + 1].get()), deadline_);
+        urls_.front(), MakeOcspRequest(chain_[at_].get(), chain_[at_ + 1].get()), options_.timeout);
+    const std::string error =
+        std::string(responder()) + ": " + std::string(bytes.status().message());
+    const auto now = std::chrono::steady_clock::now();
+    if (bytes.ok()) {
+      load.OnAnswer(now);
+    } else if (!load.OnFailure(now) || !absl::IsUnavailable(bytes.status())) {
+      inconclusive_ = error;
+    }
     urls_.erase(urls_.begin());
     if (bytes.ok()) {
       JudgeResponse(*bytes);
     } else if (urls_.empty() && !JudgeByCache()) {
-      JudgeSilence(std::string(bytes.status().message()));
+      JudgeSilence(inconclusive_.empty() ? error : inconclusive_);
     }
   }
   Advance();
@@ -110,6 +119,11 @@ void OcspPeerCheck::JudgeSilence(std::string_view error) {
   Say(LogLevel::kWarning, "Attempt to obtain OCSP response from CA responder for",
       " failed: exhausted OCSP responders: " + std::string(error));
   if (options_.allow_when_unreachable && !options_.warn_only) {
+    if (!inconclusive_.empty()) {
+      Say(LogLevel::kWarning, "Failed to obtain OCSP CA response for",
+          " but the responder may be reachable so rejecting");
+      return Fail("Failed OCSP response fetch");
+    }
     Say(LogLevel::kWarning, "Failed to obtain OCSP CA response for",
         was_revoked_ ? " but AllowWhenCAUnreachable set; cached revocation exists so rejecting"
                      : " but AllowWhenCAUnreachable set; no cached revocation so allowing");

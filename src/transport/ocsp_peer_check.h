@@ -1,7 +1,6 @@
 // Asks whether the certificates of a peer are revoked (`ocsp_peer`).
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -13,6 +12,7 @@
 #include "base/log_line.h"
 #include "transport/ocsp_cache.h"
 #include "transport/openssl.h"
+#include "transport/responder_load.h"
 
 namespace martlet::transport {
 
@@ -30,8 +30,8 @@ class OcspPeerCheck {
 
   /// The scheme, host and port of the one to ask next. Empty: the check has ended.
   std::string_view responder() const;
-  /// Blocks until `timeout` after the responder became the next, so time in a queue counts.
-  void Ask();
+  /// Blocks. The responder's `timeout` begins with the request, so time in a queue does not count.
+  void Ask(ResponderLoad& load);
   /// False until the check has ended well.
   bool admits() const { return !rejects_ && at_ + 1 >= chain_.size(); }
   /// The log lines since the last call.
@@ -61,8 +61,8 @@ class OcspPeerCheck {
   std::string subject_;
   std::string key_;                // in the cache
   std::vector<std::string> urls_;  // of the responders that are yet to be asked
-  std::chrono::steady_clock::time_point deadline_;
-  bool was_revoked_ = false;  // by a response that has expired
+  std::string inconclusive_;       // an error that does not show a responder to be unreachable
+  bool was_revoked_ = false;       // by a response that has expired
 };
 
 }  // namespace martlet::transport

@@ -125,12 +125,13 @@ Stapling::Answer Stapling::Fetch(const TlsContext& context, const StaplingOption
   if (request.empty()) return wrong("out of memory");
   std::string error;
   for (const std::string& url : responders) {
-    std::string bytes = SendOcspRequest(url, request);
+    absl::StatusOr<std::string> bytes = SendOcspRequest(url, request);
     Answer answer =
-        Judge(ReadOcspResponse(bytes, certificate, issuer.get()), options.allowed_clock_skew);
+        Judge(bytes.ok() ? ReadOcspResponse(*bytes, certificate, issuer.get()) : bytes.status(),
+              options.allowed_clock_skew);
     ::ERR_clear_error();
     if (answer.status.ok()) {
-      Show(context, std::move(bytes), answer.next_update);
+      Show(context, *std::move(bytes), answer.next_update);
       return answer;
     }
     error = url + ": " + std::string(answer.status.message());

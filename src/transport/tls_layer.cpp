@@ -32,7 +32,7 @@ class TlsLayer::Step final : public Layer::Task, public std::enable_shared_from_
 
   void Run() override {
     has_run = true;
-    ocsp == nullptr ? Shake() : ocsp->Ask();
+    ocsp == nullptr ? Shake() : ocsp->Ask(*load);
     if (ocsp != nullptr) notices = ocsp->TakeNotices();
   }
   std::string_view awaited() const override {

@@ -92,8 +92,10 @@ std::optional<Layer::End> WebsocketFrames::ReadFrames(std::string_view bytes, Si
 }
 
 Layer::End WebsocketFrames::Fail(const std::string& text, uint16_t close_code, Sink wire) {
-  closed_ = true;
-  if (close_code != 0) writer_.WriteClose(close_code, text, wire);
+  if (close_code != 0) {
+    closed_ = true;
+    writer_.WriteClose(close_code, text, wire);
+  }
   return {.error = "read error: " + text};
 }
 

@@ -10,7 +10,7 @@ import pytest
 
 from harness import Client, wait_for
 
-# Of "right"; each comparison takes some 4 ms, at the lowest priority: a hundred times that on a busy machine.
+# Of "right"; each comparison takes some 4 ms.
 HASH = "$2b$06$abcdefghijklmnopqrstuuyu/8Ca5sFFEEiTEbYp918GNtikmYd8W"
 
 

@@ -8,3 +8,7 @@ test('tls_peers', python3,
   args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
         files('test_ocsp_peer.py', 'test_route_certificates.py'),
   suite: 'integration')
+test('tls_waves', python3,
+  args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference and not descriptor']) +
+        files('test_handshake_waves.py', 'test_http_client.py', 'test_ocsp_overload.py', 'test_tls_close.py'),
+  suite: 'integration')

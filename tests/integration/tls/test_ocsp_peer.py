@@ -1,92 +1,35 @@
-"""Which peers `ocsp_peer` admits. A responder on loopback says what each test tells it to."""
-import base64
+"""Which peers `ocsp_peer` admits, by what their responder says."""
 import concurrent.futures
 import contextlib
-import http.server
 import socket
 import ssl
-import threading
-import urllib.parse
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.serialization import Encoding
-from cryptography.x509 import ocsp
-from cryptography.x509.oid import AuthorityInformationAccessOID, ExtendedKeyUsageOID
+from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from harness import PATIENCE_SECONDS, free_port, wait_for
+from ocsp_responder import (
+    ALLOW,
+    AT_ONCE,
+    DOWN,
+    GOOD,
+    OWN,
+    PATIENT,
+    REVOKED,
+    ROOT,
+    SILENT,
+    TRICKLE,
+    UNKNOWN,
+    Responder,
+    checking,
+    start,
+)
 from tls_peers import TLS12, TLS13, TlsServer, both_servers, context, read_line
-from tls_pki import DAY, Cert, authority, from_now, pair, trusting
+from tls_pki import DAY, Cert, authority, pair
 
 program = both_servers()
-ROOT = authority()
-OWN = f"{pair(Cert(ROOT))}, {trusting(ROOT)}"
-GOOD, REVOKED, UNKNOWN = ocsp.OCSPCertStatus.GOOD, ocsp.OCSPCertStatus.REVOKED, ocsp.OCSPCertStatus.UNKNOWN
-DOWN, SILENT, TRICKLE = "down", "silent", "trickle"
-PATIENT = f"ca_timeout: {PATIENCE_SECONDS}"
-ALLOW = "allow_when_ca_unreachable: true"
-
-
-class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        request = base64.b64decode(urllib.parse.unquote(self.path.rsplit("/", 1)[1]))
-        serial = ocsp.load_der_ocsp_request(request).serial_number
-        self.server.asked.append(serial)
-        body = DOWN if self.path.startswith("/down/") else self.server.responses[serial]
-        if body == SILENT:
-            self.server.ends.wait()
-            return
-        self.send_response(503 if body == DOWN else 200)
-        self.end_headers()
-        if body == TRICKLE:
-            self.wfile.write(b"\x30\x82\xff\x00")
-            while not self.server.ends.wait(0.02):
-                self.wfile.write(b"\0")
-        elif body != DOWN:
-            self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
-
-
-class Responder(http.server.ThreadingHTTPServer):
-    request_queue_size = 64
-
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), Handler)
-        self.responses, self.asked, self.ends = {}, [], threading.Event()
-        threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
-
-    def __exit__(self, *_):
-        self.ends.set()
-        self.shutdown()
-        self.server_close()
-
-    def handle_error(self, *_):
-        """A server that gives up closes its connection."""
-
-    def pointer(self, paths=("",)):
-        urls = [x509.UniformResourceIdentifier(f"http://127.0.0.1:{self.server_port}{path}") for path in paths]
-        return x509.AuthorityInformationAccess(
-            [x509.AccessDescription(AuthorityInformationAccessOID.OCSP, url) for url in urls])
-
-    def issue(self, status=GOOD, issuer=ROOT, paths=("",), **response):
-        return self.say(Cert(issuer, self.pointer(paths)), status, **response)
-
-    def say(self, cert, status, valid=(-60, DAY), signer=None, about=None):
-        """`status` is one of OCSP, bytes, or a way not to answer."""
-        if isinstance(status, ocsp.OCSPCertStatus):
-            signer = signer or cert.issuer
-            builder = ocsp.OCSPResponseBuilder().responder_id(ocsp.OCSPResponderEncoding.HASH, signer.x509)
-            builder = builder.add_response(
-                (about or cert).x509, cert.issuer.x509, hashes.SHA1(), status, from_now(valid[0]),
-                valid[1] and from_now(valid[1]), from_now(-DAY) if status == REVOKED else None, None)
-            if signer is not cert.issuer:
-                builder = builder.certificates([signer.x509])
-            status = builder.sign(signer.key, hashes.SHA256()).public_bytes(Encoding.DER)
-        self.responses[cert.x509.serial_number] = status
-        return cert
 
 
 @pytest.fixture
@@ -100,14 +43,6 @@ def in_own_folder(request, tmp_path, monkeypatch):
     """nats-server saves its cache in the working directory."""
     if "reference" in request.node.name:
         monkeypatch.chdir(tmp_path)
-
-
-def checking(keys=PATIENT):
-    return f"{OWN}, verify: true, ocsp_peer {{verify: true\n{keys}}}"
-
-
-def start(command, keys=PATIENT, more=""):
-    return TlsServer(command, checking(keys), more, clustered=False)
 
 
 # Keys, the response, whether the peer is admitted, and a part of the log.
@@ -130,6 +65,9 @@ CASES = {
     "no next update": ("", {"valid": (-600, None)}, True, ""),
     "no next update, old": ("cache_ttl_when_next_update_unset: 60", {"valid": (-600, None)}, False, "not current"),
     "other certificate": ("", {"about": Cert(ROOT)}, False, "Could not parse OCSP CA response for ["),
+    "SHA-256": ("", {"digest": hashes.SHA256}, True, ""),
+    "SHA-256, revoked": ("", {"digest": hashes.SHA256, "status": REVOKED}, False, "] with CA status [revoked]"),
+    "SHA-256, other certificate": ("", {"digest": hashes.SHA256, "about": Cert(ROOT)}, False, "Could not parse OCSP"),
     "delegate": ("", {"signer": Cert(ROOT, x509.ExtendedKeyUsage([ExtendedKeyUsageOID.OCSP_SIGNING]))}, True, ""),
     "unauthorized signer": ("", {"signer": Cert(ROOT)}, False, ""),
     "foreign signer": ("", {"signer": authority()}, False, "Could not parse OCSP CA response for ["),
@@ -194,14 +132,14 @@ def test_a_session_ticket_is_no_way_around(server_command, responder, version):
 
 
 def test_a_silent_responder_delays_nobody_else(server_command, responder):
-    waiting = 80  # more than there are threads
+    waiting = AT_ONCE + 10
     with (concurrent.futures.ThreadPoolExecutor(waiting) as pool, Responder() as silent,
           start(server_command, "ca_timeout: 300") as one):
         known = context(silent.issue())
         assert one.accepts(known)
         unheard = context(silent.issue(SILENT))
         attempts = [pool.submit(one.accepts, unheard) for _ in range(waiting)]
-        wait_for(lambda: len(silent.asked) == 1 + 16, lambda: silent.asked)
+        wait_for(lambda: len(silent.asked) == 1 + AT_ONCE, lambda: silent.asked)
         assert one.accepts(known) and one.accepts(context(responder.issue())) and one.accepts(context(Cert(ROOT)))
         assert not any(attempt.done() for attempt in attempts)
         one.process.terminate()

@@ -1,0 +1,47 @@
+"""Handshakes and logins get their share of the CPU, and a wave of clients holds up no route."""
+import contextlib
+import os
+import pathlib
+import select
+import ssl
+
+from pauses import stopped
+from tls_peers import TlsServer, context
+from tls_pki import Cert, authority, pair, rsa_key, trusting
+
+ROOT = authority()
+HASH = "$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW"  # of "secret"
+
+
+def test_no_thread_stands_behind_other_programs(server_command):
+    login = f'authorization {{user: a, password: "{HASH}", timeout: 30}}'
+    with TlsServer(server_command, pair(Cert()), login, clustered=False) as one:
+        assert one.accepts(context(), request=b'CONNECT {"verbose":false,"user":"a","pass":"secret"}\r\nPING\r\n')
+        threads = {(path / "comm").read_text().strip(): int(path.name)
+                   for path in pathlib.Path(f"/proc/{one.pid}/task").iterdir()}
+        for name in ("handshakes", "logins"):
+            assert os.getpriority(os.PRIO_PROCESS, threads[name]) == os.getpriority(os.PRIO_PROCESS, one.pid)
+            assert os.sched_getscheduler(threads[name]) == os.SCHED_BATCH
+
+
+def test_a_route_and_a_connected_client_pass_a_wave(server_command):
+    output = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context().wrap_bio(ssl.MemoryBIO(), output).do_handshake()
+    hello = output.read()
+    keys = f"{pair(Cert(ROOT, key=rsa_key(3072)))}, {trusting(ROOT)}"
+    with (TlsServer(server_command, keys, cpus=[min(os.sched_getaffinity(0))]) as one, select.epoll() as answers,
+          contextlib.ExitStack() as stack):
+        route, connected = stack.enter_context(one.dial("route")), stack.enter_context(one.connect(context()))
+        wave = [stack.enter_context(one.dial()) for _ in range(200)]
+        # The kernel keeps the order of the answers, however late this test looks.
+        with stopped(one):
+            for sock in [*wave, route, connected]:
+                answers.register(sock, select.EPOLLIN | select.EPOLLONESHOT)
+                sock.sendall(b"PING\r\n" if sock is connected else hello)
+        order = []
+        while not {route.fileno(), connected.fileno()} <= set(order):
+            events = answers.poll(30)
+            assert events
+            order += [fd for fd, _ in events]
+        assert max(order.index(route.fileno()), order.index(connected.fileno())) < 150
