@@ -338,6 +338,10 @@ void ClientConnection::Import(handover::Reader& in) {
 }
 
 void ClientConnection::LeaveBooks() {
+  if (session_.identity().is_mqtt() && !session_.identity().mqtt_client().empty() &&
+      session_.close_reason() == CloseReason::kProtocolViolation) {
+    LingerLonger();
+  }
   const bool is_link = session_.leaf() != nullptr;
   // Such as a leaf node that has waited in vain for an INFO, because only the hub has TLS first.
   if (is_link && opening_ != nullptr && opening_->lacks_tls() &&

@@ -389,7 +389,8 @@ void Connection::OnFlushed() {
   if (!receive_.in_flight()) shard_.loop().Receive(receive_, fd_.get());  // it was paused
   state_ = State::kLingering;
   const bool stopping = session_.close_reason() == CloseReason::kServerShutdown;
-  shard_.context().timers.Arm(timer_, stopping ? kLingerAtShutdownMs : kLingerMs);
+  const uint64_t linger_ms = lingers_longer_ ? kLongLingerMs : kLingerMs;
+  shard_.context().timers.Arm(timer_, stopping ? kLingerAtShutdownMs : linger_ms);
 }
 
 void Connection::Abort() {

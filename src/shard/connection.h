@@ -125,6 +125,8 @@ class Connection : public delivery::Transport {
   /// Its session pauses as a matter of course, so input that the peer sent before its close may be
   /// unread when a send fails.
   void ExpectUnreadInput() { may_have_unread_input_ = true; }
+  /// For a peer that answers each packet in front of the last one, and would meet a reset.
+  void LingerLonger() { lingers_longer_ = true; }
   /// Instead of Open(), for a socket that the previous binary has handed over. Nothing is read or
   /// sent before the first turn.
   void OpenHandedOver();
@@ -164,6 +166,7 @@ class Connection : public delivery::Transport {
   static constexpr size_t kUnixSendBytesMax = size_t{256} << 10;
 
   static constexpr uint64_t kLingerMs = 500;
+  static constexpr uint64_t kLongLingerMs = 5000;
   static constexpr uint64_t kLingerAtShutdownMs = 50;
 
   void OnReceive(const io::Completion& done);
@@ -200,6 +203,7 @@ class Connection : public delivery::Transport {
   State state_ = State::kOpen;
   bool is_unix_ = false;
   bool is_watched_ = false;
+  bool lingers_longer_ = false;
   bool gone_ = false;
   bool holds_input_ = false;
   bool may_have_unread_input_ = false;  // because it has not read for a while
