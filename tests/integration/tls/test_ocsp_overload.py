@@ -13,12 +13,12 @@ import time
 import pytest
 
 from harness import CONNECT, PATIENCE_SECONDS, wait_for
-from ocsp_responder import ALLOW, AT_ONCE, DOWN, GOOD, PATIENT, REVOKED, SILENT, Handler, Responder, start
+from ocsp_responder import ALLOW, DOWN, GOOD, PATIENT, REVOKED, SILENT, Handler, Responder, start
 from tls_peers import context, read_line
 from upgrades import upgrade
 
 LENIENT = f"{PATIENT}, {ALLOW}"
-WAVE = AT_ONCE + 22
+WAVE = 40
 
 
 class Gate:
@@ -45,14 +45,16 @@ def test_a_wave_admits_exactly_the_good(server_command, pool):
         threads = len(os.listdir(f"/proc/{one.pid}/task"))
         good = [number % 4 > 0 for number in range(WAVE)]
         results = pool.map(one.accepts, [context(responder.issue(GOOD if is_good else REVOKED)) for is_good in good])
-        wait_for(lambda: len(gate.held) == AT_ONCE, lambda: f"{len(gate.held)} requests")
+        wait_for(lambda: len(gate.held) == WAVE, lambda: f"{len(gate.held)} requests")
         gate.opened.set()
         assert list(results) == good
         wait_for(lambda: len(os.listdir(f"/proc/{one.pid}/task")) < threads + 16, "the end of the idle threads")
 
 
-def test_nobody_is_admitted_without_a_request(server_command, pool):
-    with Responder() as responder, start(server_command, f"ca_timeout: 1, {ALLOW}") as one:
+def test_nobody_beyond_the_thread_limit_is_admitted_without_a_request(server_command, pool):
+    limits = {resource.RLIMIT_AS: 4 << 30}  # which leaves 16 threads for a responder
+    with (Responder() as responder,
+          start(server_command, f"ca_timeout: 1, {ALLOW}", "shards: 1", limits=limits) as one):
         assert all(pool.map(one.accepts, [context(responder.issue(SILENT))] * WAVE))
         wait_for(lambda: len(responder.asked) == WAVE, lambda: f"{len(responder.asked)} requests")
 
@@ -83,7 +85,7 @@ def test_a_pause_of_the_server_is_not_charged_to_the_responder(server_command):
 
 
 @pytest.mark.parametrize("origin", ["http://127.0.0.1", "http://localhost", "https://127.0.0.1"])
-def test_no_descriptor_is_left_for_the_request(server_command, origin):
+def test_the_descriptor_limit_is_no_outage(server_command, origin):
     with Responder() as responder, start(server_command, LENIENT) as one:
         assert one.accepts(context(responder.issue()))
         responder.url = f"{origin}:{responder.server_port}"
