@@ -19,6 +19,18 @@ LineMarks MarksAt(std::string_view in, size_t at) {
   return MarksOf(padded.data());
 }
 
+// Servers add headers to a message that was within the limit, and put it into their answers in
+// base64. Closing the link for that would hit all its users, and again at each retry.
+bool MayHaveGrown(const RouteOp& op, uint64_t bytes, uint64_t limit) {
+  constexpr uint64_t kAddedHeaderBytes = 16 << 10;
+  constexpr uint64_t kAnswerBytes = 1 << 20;  // a page of a list, whatever the limit is
+  constexpr std::string_view kOfServers[] = {"_", "$JS.", "$SYS.", "$MQTT.JSA."};
+  if (limit == 0) return false;
+  if (std::ranges::any_of(kOfServers, [&](auto root) { return op.subject.starts_with(root); }))
+    return bytes <= limit + limit / 3 + kAnswerBytes;
+  return bytes <= limit + std::min<uint64_t>(op.header_bytes, kAddedHeaderBytes);
+}
+
 size_t LowestBit(uint64_t bits) { return static_cast<size_t>(__builtin_ctzll(bits)); }
 
 bool ReadVerb(std::string_view in, bool is_leaf_link, RouteOpKind& kind) {
@@ -125,7 +137,8 @@ RouteFault ReadLeafMessageParts(const RouteParts& parts, uint32_t payload_bytes_
   if (op.kind == RouteOpKind::kLmsg) op.kind = RouteOpKind::kRmsg;
   const RouteFault fault = ReadMessageParts(parts, true, op, payload_bytes);
   if (op.kind == RouteOpKind::kRmsg) op.kind = RouteOpKind::kLmsg;
-  if (fault.error == RouteParseError::kNone && payload_bytes > payload_bytes_max)
+  if (fault.error == RouteParseError::kNone && payload_bytes > payload_bytes_max &&
+      !MayHaveGrown(op, payload_bytes, payload_bytes_max))
     return {RouteParseError::kPayload, op.size_text};
   return fault;
 }

@@ -151,8 +151,10 @@ class Run {
     CHECK(op.has_queue == (names > 0));
     CHECK(op.weight == 0 || names == 1);
     CHECK(!limits_.account_omitted || op.account.empty());
-    CHECK(!limits_.is_leaf_link || (op.account.empty() && op.origin.empty() &&
-                                    op.payload.size() <= limits_.payload_bytes_max));
+    CHECK(!limits_.is_leaf_link || (op.account.empty() && op.origin.empty()));
+    // The answers of servers may be larger.
+    if (limits_.is_leaf_link && op.subject.find_first_of("_$") != 0)
+      CHECK(op.payload.size() <= size_t{limits_.payload_bytes_max} + op.header_bytes);
     if (!IsMessage(op.kind)) return;
     CHECK(!op.subject.empty());
     CHECK(op.payload.data()[op.payload.size()] == '\r');
