@@ -179,6 +179,14 @@ void AddHeader(std::string_view name, std::string_view value, std::string& block
   block += kLineEnd;
 }
 
+std::string ReplaceHeader(std::string_view block, std::string_view name, std::string_view value) {
+  std::string replaced(kHeadersBegin);
+  ForEachHeader(block, [&](std::string_view own_name, std::string_view own_value) {
+    AppendLine(own_name, own_name == name ? value : own_value, replaced);
+  });
+  return replaced.append(kLineEnd);
+}
+
 std::optional<uint32_t> Marks::SecondsLeft(int64_t now_ms) const {
   if (expires_ms == 0) return 0;
   if (expires_ms <= now_ms) return std::nullopt;

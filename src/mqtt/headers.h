@@ -17,6 +17,8 @@ inline constexpr std::string_view kHeadersBegin = "NATS/1.0\r\n";
 inline constexpr std::string_view kPlainHeaders = "NATS/1.0\r\nNmqtt-Pub:0\r\n\r\n";
 /// Begins the `Nats-Msg-Id` that the server gives to a message with QoS 2.
 inline constexpr std::string_view kQos2IdPrefix = "q2-";
+/// Has that id while the message waits for its PUBREL.
+inline constexpr std::string_view kHeldIdHeader = "Martlet-Mqtt-Id";
 
 /// Visits each line of a block that has a colon, also if its value is empty.
 void ForEachHeader(std::string_view block,
@@ -25,6 +27,8 @@ void ForEachHeader(std::string_view block,
 std::string_view LastHeader(std::string_view block, std::string_view name);
 /// Adds a header to a whole block. REQUIRES: neither text has a line end.
 void AddHeader(std::string_view name, std::string_view value, std::string& block);
+/// The block with another value for that header, if it has it.
+std::string ReplaceHeader(std::string_view block, std::string_view name, std::string_view value);
 
 /// The headers on which the server itself acts.
 struct Marks {

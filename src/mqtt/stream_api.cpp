@@ -178,6 +178,15 @@ std::string NextMessagesBody(std::string_view filter, uint64_t sequence) {
   });
 }
 
+std::string LastMessagesBody(std::span<const std::string> filters, uint64_t sequence) {
+  return JsonObject([&](json::Writer& json) {
+    json.Member("seq", sequence);
+    json.OptionalList("multi_last", filters);
+    json.Member("batch", 1024);
+    json.Member("max_bytes", 256 << 10);
+  });
+}
+
 int StatusOf(std::string_view headers) {
   constexpr std::string_view kBeforeStatus = "NATS/1.0 ";
   if (!headers.starts_with(kBeforeStatus)) return 0;
@@ -198,6 +207,7 @@ ApiReply ReadApiReply(std::string_view headers, std::string_view body) {
   const auto kind = json::ReadObject(body, [&](std::string_view name, const json::Value& value) {
     if (name == "error") ReadError(value.text, reply);
     if (name == "seq") reply.sequence = Count(value);
+    if (name == "stream_id") reply.stream_id = Count(value);
     if (name == "domain") reply.domain = value.text;
   });
   if (!kind.ok() || *kind != json::Kind::kObject) {
@@ -247,6 +257,18 @@ StreamInfo ReadStreamInfo(std::string_view body) {
     }).IgnoreError();
   });
   return info;
+}
+
+StreamNames ReadStreamNames(std::string_view body) {
+  StreamNames page;
+  VisitMembers(body, [&](std::string_view name, const json::Value& value) {
+    if (name == "total") page.total = Count(value);
+    if (name != "streams") return;
+    json::ReadArray(value.text, [&](const json::Value& one) {
+      page.names.emplace_back(one.text);
+    }).IgnoreError();
+  });
+  return page;
 }
 
 ConsumerInfo ReadConsumerInfo(std::string_view body) {

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace martlet::mqtt {
 
@@ -63,6 +64,8 @@ std::string DeleteMessageBody(uint64_t sequence);
 std::string PurgeBody(std::string_view filter);
 /// For a direct get of the next messages from `sequence` on.
 std::string NextMessagesBody(std::string_view filter, uint64_t sequence);
+/// The same for several filters. It is refused if they match more than 1,024 subjects.
+std::string LastMessagesBody(std::span<const std::string> filters, uint64_t sequence);
 
 /// The codes of JetStream's errors that have a meaning here.
 enum class ApiError : int64_t {
@@ -92,6 +95,7 @@ struct ApiReply {
   bool is_temporary = false;  // the same request may succeed later
   uint64_t sequence = 0;      // of an acknowledged publish
   std::string domain = {};    // the same
+  uint64_t stream_id = 0;     // the same, if its WriteTag had another one
 
   bool ok() const { return error == ApiError::kNone; }
   bool lacks_jetstream() const {
@@ -128,6 +132,13 @@ struct StreamInfo {
   bool allows_ttl = false;
 };
 StreamInfo ReadStreamInfo(std::string_view body);
+
+/// A page of the answer to STREAM.NAMES.
+struct StreamNames {
+  std::vector<std::string> names;
+  uint64_t total = 0;
+};
+StreamNames ReadStreamNames(std::string_view body);
 
 struct ConsumerInfo {
   uint64_t delivered = 0;  // a consumer sequence

@@ -57,6 +57,7 @@ StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
   json.Member("stream", std::string_view(config_.name));
   json.OptionalMember("domain", context_.settings.options.domain);
   json.Key("seq");
+  if (config_.name.starts_with("$MQTT_")) mqtt_order_ = std::make_unique<mqtt::WriteOrder>();
 }
 
 void StreamIntake::Configure() {
@@ -100,20 +101,30 @@ void StreamIntake::OnPublish(const Incoming& message) {
     const std::string_view batch = HeaderOf(message.headers, "Nats-Batch-Id");
     if (!batch.empty()) return OnAtomicBatch(batch, message);
   }
+  std::string more;
+  if (mqtt_order_ != nullptr && !IsInOrder(message, more))
+    return Refuse(message.reply, {10077, std::string(mqtt::kWriteOutOfOrder), 429});
   std::string headers = StoredHeaders(message.headers);
   uint64_t sequence = 0;
   bool duplicate = false;
   const ApiError error = writer_.Store(headers, writer_.StoredSubject(message.subject),
                                        message.body, sequence, duplicate);
   if (error) return Refuse(message.reply, error);
-  if (duplicate) return Acknowledge(message.reply, sequence, kDuplicateMember);
-  std::string more;
+  if (duplicate) return Acknowledge(message.reply, sequence, more.append(kDuplicateMember));
   store::StoredMessage stored;
   if (config_.allow_counter && stream_.log().Read(sequence, stored)) {
     more = R"(,"val":)";
     json::AppendQuoted(TotalOf(stored.body), more);
   }
   Acknowledge(message.reply, sequence, more);
+}
+
+bool StreamIntake::IsInOrder(const Incoming& message, std::string& more) {
+  const std::optional<mqtt::WriteTag> tag = mqtt::WriteTag::Parse(message.reply);
+  if (!tag) return true;
+  const uint64_t id = mqtt::WriteTag::StreamId(stream_.created_ns());
+  if (tag->stream != id) more = R"(,"stream_id":)" + std::to_string(id);
+  return mqtt_order_->Admit(*tag, id);
 }
 
 proto::StreamTrial StreamIntake::Try(const Incoming& message) {

@@ -13,6 +13,7 @@
 #include "jetstream/stream/fast_batches.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_writer.h"
+#include "mqtt/write_order.h"
 #include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
@@ -44,6 +45,8 @@ class StreamIntake {
 
  private:
   void OnPublish(const Incoming& message);
+  /// Returns false if it is a copy of MQTT that has overtaken another. `more` is for its ack.
+  bool IsInOrder(const Incoming& message, std::string& more);
   void OnAtomicBatch(std::string_view id, const Incoming& message);
   void OnFastBatch(const Incoming& message, std::string_view parameters);
   void Respond(std::string_view reply, std::string_view id, const FastBatches::Response& response);
@@ -62,6 +65,7 @@ class StreamIntake {
   std::string ack_prefix_;  // up to the sequence, so that the names are escaped only once
   AtomicBatches atomic_batches_;
   FastBatches fast_batches_;
+  std::unique_ptr<mqtt::WriteOrder> mqtt_order_;          // null in all but the streams of MQTT
   std::map<std::string, std::unique_ptr<Inlet>> inlets_;  // by subject
   Timer batch_timer_ = Timer::Bind<&StreamIntake::OnBatchTimer>(this);
 };
