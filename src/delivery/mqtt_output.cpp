@@ -47,7 +47,6 @@ std::string MqttSid(const mqtt::FilterOptions& options, std::string_view name) {
 }
 
 void MqttOutput::Deliver(const Subscription& subscription, const Message& message) {
-  constexpr size_t kNewerMax = 65536;
   if (message.subject.front() == '$' &&
       mqtt::HidesFromWildcard(subscription.filter->text(), message.subject)) {
     return;
@@ -57,8 +56,6 @@ void MqttOutput::Deliver(const Subscription& subscription, const Message& messag
       .subject = message.shown_subject.empty() ? message.subject : message.shown_subject,
       .payload = message.payload.substr(message.header_bytes),
       .subscription_id = options.subscription_id};
-  if (newer_ != nullptr && newer_->size() < kNewerMax) [[unlikely]]
-    newer_->insert(base::TableHash(one.subject, 0));
   if (version_ == mqtt::Version::k5) one.reply = message.reply;
   if (one.reply.empty() && one.payload.size() < kLargeMqttPayload && HasOnlyPlainHeaders(message) &&
       !recipient_.Logs(base::LogLevel::kTrace)) {
@@ -91,7 +88,10 @@ void MqttOutput::DeliverPlain(const mqtt::Outgoing& first, const Message& run) {
 
 void MqttOutput::DeliverMarked(mqtt::Outgoing one, const mqtt::FilterOptions& options,
                                const Message& message) {
+  constexpr size_t kNewerMax = 65536;
   const mqtt::Marks marks = mqtt::ReadMarks(one.headers);
+  if (marks.retain && newer_ != nullptr && newer_->size() < kNewerMax)
+    newer_->insert(base::TableHash(one.subject, 0));
   // What a stream passes on keeps its headers, but gets no second stored copy.
   const bool is_from_stream = marks.is_from_stream || !message.shown_subject.empty() ||
                               message.reply.starts_with("$JS.ACK.");
