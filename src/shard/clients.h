@@ -24,7 +24,7 @@ class Clients {
 
   /// The shard serves clients, and has the first versions of the accounts.
   void Open() { remote_.Open(); }
-  /// Apart from the links of the system account.
+  /// Apart from the links that CloseAll() leaves.
   bool none() const;
   /// The settings have changed from `before` to those of the context.
   void OnSettings(const session::ServerSettings& before, bool tell_clients);
@@ -41,6 +41,7 @@ class Clients {
   /// Closes the connections that exceed a new limit.
   void CloseSurplus(int64_t count);
   /// For the end of the server. Links of the system account stay, to carry its last event.
+  /// With MQTT all links count as such, because they carry wills and session records.
   void CloseAll();
   void CloseSystemLinks();
 

@@ -3,11 +3,18 @@
 #include <algorithm>
 #include <string>
 
-#include "mqtt/stream_api.h"
+#include "delivery/service_imports.h"
 #include "mqtt/topic.h"
 #include "session/mqtt/mqtt_limits.h"
+#include "session/mqtt/publication.h"
 
 namespace martlet::session {
+namespace {
+
+constexpr std::string_view kAnyCopy = "$MQTT.msgs.x";
+constexpr std::string_view kAllCopies = "$MQTT.msgs.>";
+
+}  // namespace
 
 void Importers::Index() {
   is_indexed_ = true;
@@ -22,34 +29,60 @@ void Importers::Index() {
 }
 
 // A stream without a leader has no subscription, so one that was seen once is waited for.
-bool Importers::UsesMqtt(const Copy& copy) {
-  if (with_streams_.contains(copy.account)) return true;
-  const std::string subject = std::string(mqtt::kMessagePrefix) + copy.subject;
-  if (!bus_.HasInterest(copy.account, subject, "$MQTT.msgs.>")) return false;
-  with_streams_.insert(copy.account);
-  return true;
+Importers::Streams Importers::StreamsOf(AccountId account) {
+  Streams& known = with_streams_[account];
+  if (known != Streams::kInCluster && Listens(account)) {
+    known = bus_.HasClusterInterest(account, kAnyCopy, kAllCopies) ? Streams::kInCluster
+                                                                   : Streams::kRemote;
+  }
+  return known;
 }
 
-void Importers::ForEachCopy(AccountId account, std::string_view subject, Visit visit) {
-  constexpr size_t kServiceCopiesMax = 64;
-  const bool exports = context_.versions.ExportsStreams(account);
-  const accounts::Routing* const own = context_.versions.RoutingOf(account);
-  if (!exports && (own == nullptr || own->services.empty())) return;
+bool Importers::Listens(AccountId account) {
+  return bus_.HasInterest(account, kAnyCopy, kAllCopies);
+}
 
-  // Service imports lead on to further ones. Stream imports do not, nor do they show what has come
-  // through a service import.
-  std::string buffer;
-  std::vector<Copy> copies = {{account, std::string(subject)}};
-  for (size_t i = 0; i < copies.size() && copies.size() < kServiceCopiesMax; ++i) {
-    const Copy from = copies[i];
-    const accounts::Routing* const routing = context_.versions.RoutingOf(from.account);
-    if (routing == nullptr || routing->services.empty()) continue;
-    for (const uint32_t place : context_.cache.Match(from.account, from.subject).imports) {
-      const accounts::Link& link = *routing->services[place];
-      Copy copy = {link.exporter(), std::string(link.ToRemote(from.subject, buffer))};
-      if (std::ranges::find(copies, copy) == copies.end()) copies.push_back(std::move(copy));
-    }
+bool Importers::HasAny(AccountId account) const {
+  const accounts::Routing* const own = context_.versions.RoutingOf(account);
+  return context_.versions.ExportsStreams(account) || (own != nullptr && !own->services.empty());
+}
+
+// By the rules and within the bounds of delivery::ServiceImports. `path` has the imports so far.
+void Importers::FollowServices(const Copy& from, std::vector<const accounts::Link*>& path,
+                               std::vector<Copy>& copies) {
+  using delivery::ServiceImports;
+  const accounts::Routing* const routing = context_.versions.RoutingOf(from.account);
+  if (routing == nullptr || routing->services.empty() || path.size() >= ServiceImports::kDepthMax)
+    return;
+  const auto& matched = context_.cache.Match(from.account, from.subject).imports;
+  const std::vector<uint32_t> places(matched.begin(), matched.end());
+  std::string remote;
+  std::string mapped;
+  for (const uint32_t place : places) {
+    const accounts::Link& link = *routing->services[place];
+    if (copies.size() >= ServiceImports::kCrossingsMax) return;
+    const std::string_view renamed = link.ToRemote(from.subject, remote);
+    if (renamed.empty() || std::ranges::find(path, &link) != path.end()) continue;
+    const Copy copy = {link.exporter(),
+                       std::string(MapSubject(context_, link.exporter(), renamed, mapped).subject)};
+    copies.push_back(copy);
+    if (!delivery::IsUsableSubject(copy.subject, {}, *context_.options)) continue;
+    path.push_back(&link);
+    FollowServices(copy, path, copies);
+    path.pop_back();
   }
+}
+
+// Service imports lead on to further ones. Stream imports do not, nor do they show what has come
+// through a service import.
+std::vector<Importers::Copy> Importers::CopiesOf(AccountId account, std::string_view subject) {
+  std::vector<Copy> copies;
+  if (!HasAny(account)) return copies;
+  const Copy own = {account, std::string(subject)};
+  std::vector<const accounts::Link*> path;
+  FollowServices(own, path, copies);
+  std::string buffer;
+  const bool exports = context_.versions.ExportsStreams(account);
   if (exports && !is_indexed_) Index();
   if (const auto found = by_exporter_.find(account); exports && found != by_exporter_.end()) {
     found->second->ForEachMatching(subject, [&](const Importer& importer) {
@@ -57,12 +90,13 @@ void Importers::ForEachCopy(AccountId account, std::string_view subject, Visit v
       return true;
     });
   }
-  for (const Copy& copy : std::span(copies).subspan(1)) {
-    if (!copy.subject.empty() && !mqtt::IsServerSubject(copy.subject) &&
-        mqtt_limits::FitsAsSubject(copy.subject.size(), *context_.options) && UsesMqtt(copy)) {
-      visit(copy.account, copy.subject);
-    }
-  }
+  std::erase_if(copies, [&](const Copy& copy) {
+    return copy == own || copy.subject.empty() || mqtt::IsServerSubject(copy.subject) ||
+           !mqtt_limits::FitsAsSubject(copy.subject.size(), *context_.options);
+  });
+  std::ranges::sort(copies);
+  copies.erase(std::unique(copies.begin(), copies.end()), copies.end());
+  return copies;
 }
 
 }  // namespace martlet::session

@@ -1,6 +1,7 @@
 // The other accounts that a message enters, for the copies that their MQTT sessions need.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -8,8 +9,6 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
-#include <absl/container/flat_hash_set.h>
-#include <absl/functional/function_ref.h>
 
 #include "accounts/link.h"
 #include "session/mqtt/mqtt_bus.h"
@@ -24,12 +23,23 @@ namespace martlet::session {
 /// Cost:   the first stored message of an exporter after a change of accounts visits all imports.
 class Importers {
  public:
-  using Visit = absl::FunctionRef<void(AccountId account, std::string_view subject)>;
+  struct Copy {
+    AccountId account;
+    std::string subject;
+    friend auto operator<=>(const Copy&, const Copy&) = default;
+  };
+  /// Where an account has the streams of MQTT. kRemote: only behind links or gateways.
+  enum class Streams : uint8_t { kNone, kRemote, kInCluster };
 
   Importers(ShardContext& context, MqttBus& bus) : context_(context), bus_(bus) {}
 
-  /// Visits only accounts that have the streams of MQTT.
-  void ForEachCopy(AccountId account, std::string_view subject, Visit visit);
+  /// Whether any message can leave that account.
+  bool HasAny(AccountId account) const;
+  /// Each account and subject that a message reaches by imports, once.
+  std::vector<Copy> CopiesOf(AccountId account, std::string_view subject);
+  Streams StreamsOf(AccountId account);
+  /// Whether its stream of messages has a subscription now.
+  bool Listens(AccountId account);
   /// Its stream has not answered, so it gets no copies while that has no subscription.
   void OnSilent(AccountId account) { with_streams_.erase(account); }
   void OnAccountsChanged() {
@@ -43,20 +53,16 @@ class Importers {
     const accounts::Link* link;
     friend bool operator==(const Importer&, const Importer&) = default;
   };
-  struct Copy {
-    AccountId account;
-    std::string subject;
-    friend bool operator==(const Copy&, const Copy&) = default;
-  };
 
   void Index();
-  bool UsesMqtt(const Copy& copy);
+  void FollowServices(const Copy& from, std::vector<const accounts::Link*>& path,
+                      std::vector<Copy>& copies);
 
   ShardContext& context_;
   MqttBus& bus_;
   bool is_indexed_ = false;
   absl::flat_hash_map<AccountId, std::unique_ptr<subject::FilterTree<Importer>>> by_exporter_;
-  absl::flat_hash_set<AccountId> with_streams_;
+  absl::flat_hash_map<AccountId, Streams> with_streams_;
 };
 
 }  // namespace martlet::session

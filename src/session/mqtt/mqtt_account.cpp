@@ -1,10 +1,14 @@
 #include "session/mqtt/mqtt_account.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "accounts/stream_access.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/mqtt/mqtt_session.h"
+#include "session/mqtt/publication.h"
+#include "subject/domain.h"
 
 namespace martlet::session {
 namespace {
@@ -24,13 +28,28 @@ struct ReplySubject {
 // 0: it is none.
 uint64_t NumberIn(std::string_view token) { return mqtt::ParseCount(token).value_or(0); }
 
+// The domain to which the account maps its JetStream API. One with a JetStream here stays with
+// that, because its sessions are there.
+std::string MappedDomain(ShardContext& context, AccountId account) {
+  const accounts::Version* const version = context.versions.Find(account);
+  if (version == nullptr) return {};
+  const Options& options = *context.options;
+  if (options.jetstream.enabled && accounts::StreamLimits(*version, options) != nullptr) return {};
+  const std::string request = "$JS.API.STREAM.INFO." + std::string(mqtt::kSessionStream);
+  std::string buffer;
+  const MappedSubject mapped = MapSubject(context, account, request, buffer);
+  const auto alias = subject::ParseDomainAlias(mapped.subject);
+  return alias && alias->subject == request && !mapped.is_random ? std::string(alias->domain) : "";
+}
+
 }  // namespace
 
-std::string MqttAccount::DomainToken(const ShardContext& context, AccountId account) {
+std::string MqttAccount::DomainToken(ShardContext& context, AccountId account) {
   const Options& options = *context.options;
   const auto own = options.default_js_domains.find(context.accounts[account].name);
   std::string domain = own != options.default_js_domains.end() ? own->second : std::string();
   if (domain.empty()) domain = options.mqtt.js_domain;
+  if (domain.empty()) domain = MappedDomain(context, account);
   if (domain.empty() && own == options.default_js_domains.end()) domain = options.jetstream.domain;
   return domain.empty() ? domain : domain + ".";
 }
@@ -38,15 +57,20 @@ std::string MqttAccount::DomainToken(const ShardContext& context, AccountId acco
 MqttAccount::MqttAccount(MqttService& service, AccountId id)
     : service_(service),
       id_(id),
-      reply_prefix_(std::string(mqtt::kReplyPrefix) + service.origin() + "."),
-      domain_token_(DomainToken(service.context(), id)) {
+      reply_prefix_(std::string(mqtt::kReplyPrefix) + service.origin() + ".") {
+  Locate();
+  bus().Open(replies_, id, reply_prefix_ + ">",
+             [this](const BusMessage& message) { OnReply(message); });
+}
+
+void MqttAccount::Locate() {
+  const std::string before = std::exchange(domain_token_, DomainToken(context(), id_));
+  if (before != domain_token_) streams_.Forget();
   const JetStreamOptions& own = context().options->jetstream;
   has_local_streams_ = own.enabled && !context().options->default_js_domains.contains(name()) &&
                        domain_token_ == (own.domain.empty() ? "" : own.domain + ".");
   // Only a client's requests are translated from the spelling with the server's own domain.
   api_prefix_ = "$JS." + (has_local_streams_ ? "" : domain_token_) + "API.";
-  bus().Open(replies_, id, reply_prefix_ + ">",
-             [this](const BusMessage& message) { OnReply(message); });
 }
 
 ShardContext& MqttAccount::context() const { return service_.context(); }

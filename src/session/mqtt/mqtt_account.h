@@ -1,6 +1,7 @@
 // What the MQTT clients of one account share on one shard.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -32,7 +33,7 @@ class MqttAccount {
   MqttAccount(MqttService& service, AccountId id);
 
   /// Empty, or the domain of the account's sessions and a dot.
-  static std::string DomainToken(const ShardContext& context, AccountId account);
+  static std::string DomainToken(ShardContext& context, AccountId account);
 
   AccountId id() const { return id_; }
   const std::string& name() const { return context().accounts[id_].name; }
@@ -50,6 +51,10 @@ class MqttAccount {
   const std::string& domain_token() const { return domain_token_; }
   /// Whether its streams are those of this server's JetStream.
   bool has_local_streams() const { return has_local_streams_; }
+  /// Finds its streams anew, after its mappings or its JetStream have changed.
+  void Locate();
+  /// For a mqtt::WriteTag, of the stream of retained messages or of the others.
+  uint64_t& stream_id(bool retained) { return stream_ids_[retained ? 1 : 0]; }
   std::string ApiSubject(std::string_view operation, std::string_view stream,
                          std::string_view consumer = {}) const;
   /// REQUIRES: the streams have been ready.
@@ -85,6 +90,7 @@ class MqttAccount {
   std::string reply_prefix_;
   std::string domain_token_;
   bool has_local_streams_ = false;
+  std::array<uint64_t, 2> stream_ids_ = {};
   uint64_t next_warning_ms_ = 0;
   MqttBus::Inbox replies_, connect_notices_, save_notices_;
   MqttBus::Inbox deleted_consumers_, deleted_release_consumers_;

@@ -39,6 +39,15 @@ bool MqttBus::HasRoutedInterest(AccountId account, std::string_view subject,
       });
 }
 
+bool MqttBus::HasClusterInterest(AccountId account, std::string_view subject,
+                                 std::string_view filter_prefix) {
+  const auto is_it = [&](const subject::Filter* one) {
+    return one->text().starts_with(filter_prefix);
+  };
+  return std::ranges::any_of(context_.cache.MatchOnce(account, subject).plain, is_it) ||
+         HasRoutedInterest(account, subject, filter_prefix);
+}
+
 Message MqttBus::Describe(AccountId account, std::string_view subject, size_t header_bytes,
                           std::string_view payload) {
   const auto digits = [](std::array<char, 20>& text, size_t number) {

@@ -62,6 +62,9 @@ class MqttBus final : public Service {
   /// The same, but only on other members of the cluster.
   bool HasRoutedInterest(AccountId account, std::string_view subject,
                          std::string_view filter_prefix);
+  /// The same, on this server or another member.
+  bool HasClusterInterest(AccountId account, std::string_view subject,
+                          std::string_view filter_prefix);
 
   /// Publishes for a client, or as the server (null). Returns false if nobody wants it.
   bool Send(AccountId account, std::string_view subject, std::string_view reply,

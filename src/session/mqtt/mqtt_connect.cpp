@@ -7,8 +7,8 @@
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
 #include "session/mqtt/mqtt_limits.h"
-#include "session/mqtt/mqtt_publisher.h"
 #include "session/mqtt/mqtt_service.h"
+#include "session/mqtt/publication.h"
 
 namespace martlet::session {
 
@@ -56,7 +56,8 @@ mqtt::SessionRecord RecordOf(const mqtt::Connect& connect, const ClientSession& 
   record.may_hold_messages = record.expiry_s != 0;
   std::string own;
   if (!connect.will || !mqtt::TopicToSubject(connect.will->topic, own)) return record;
-  const std::string subject(MapSubject(client, own).subject);
+  const std::string subject(
+      MapSubject(context, client.account(), own, context.mqtt->scratch().mapped).subject);
   if (mqtt::IsServerSubject(own) || subject.empty() || !client.HasPublishPermission(subject)) {
     client.Log(base::LogLevel::kWarning, "The will is ignored: the user may not publish it");
     return record;
@@ -67,6 +68,10 @@ mqtt::SessionRecord RecordOf(const mqtt::Connect& connect, const ClientSession& 
                  .qos = connect.will->qos,
                  .retain = connect.will->retain,
                  .delay_s = connect.will_delay_s};
+  if (record.will->retain) {
+    record.will->user = RetainingUser(client);
+    record.will->server = context.mqtt->server_hash();
+  }
   return record;
 }
 

@@ -20,19 +20,6 @@ namespace martlet::session {
 using mqtt::PacketType;
 using mqtt::Reason;
 
-MappedSubject MapSubject(const ClientSession& client, std::string_view subject) {
-  ShardContext& context = client.context();
-  const accounts::Routing* const routing = context.versions.RoutingOf(client.account());
-  if (routing == nullptr || routing->mappings.empty()) return {subject};
-  const uint32_t place = context.cache.Match(client.account(), subject).mapping;
-  if (place == subject::MatchResult::kNoMapping) return {subject};
-  const accounts::Mapping& mapping = routing->mappings[place];
-  subject =
-      mapping.Apply(subject, context.cluster_name, context.random, context.mqtt->scratch().mapped);
-  if (!mqtt_limits::FitsAsSubject(subject.size(), *context.options)) subject = {};
-  return {subject, mapping.is_random()};
-}
-
 mqtt::Fault MqttPublisher::ResolveTopic(const mqtt::Publish& publish, std::string& subject) {
   const size_t alias = publish.topic_alias;
   if (alias > mqtt_limits::kTopicAliases)
@@ -114,7 +101,8 @@ mqtt::Fault MqttPublisher::OnPublish(const mqtt::Packet& packet, mqtt::PacketRea
     return {Reason::kPacketTooLarge, "maximum payload exceeded"};
 
   Count(publish.qos, 1, publish.payload.size());
-  const MappedSubject mapped = MapSubject(client, scratch.subject);
+  const MappedSubject mapped =
+      MapSubject(context, client.account(), scratch.subject, scratch.mapped);
   if (mapped.subject.empty() || !MayPublish(scratch.subject, mapped.subject)) [[unlikely]] {
     Acknowledge(publish, mapped.subject.empty() ? Reason::kSuccess : Reason::kNotAuthorized);
     mqtt_.UpdatePause();
@@ -191,10 +179,12 @@ void MqttPublisher::PublishStored(const mqtt::Publish& publish, std::string_view
   const std::string& headers = service.scratch().headers;
   if (publish.qos == 2) held_.try_emplace(publish.packet_id);
   if (publish.qos == 2 && session.is_durable()) {
+    std::string held = mqtt::HeldHeaders(headers, subject, publish.retain);
+    mqtt::AddHeader(mqtt::kHeldIdHeader, service.NewMessageId(), held);
     session.writes().Add({.kind = StoreQueue::Kind::kHold,
                           .account = client.account(),
                           .subject = HeldSubject(publish.packet_id),
-                          .headers = mqtt::HeldHeaders(headers, subject, publish.retain),
+                          .headers = std::move(held),
                           .body = std::string(publish.payload)});
   } else {
     const std::string id = publish.qos == 2 ? service.NewMessageId() : std::string();
@@ -205,7 +195,7 @@ void MqttPublisher::PublishStored(const mqtt::Publish& publish, std::string_view
                        .retain = publish.retain,
                        .reply = reply,
                        .message_id = id,
-                       .client = &client},
+                       .user = RetainingUser(client)},
                       &client, session.writes());
   }
   Acknowledge(publish, Reason::kSuccess);
@@ -301,8 +291,10 @@ void MqttPublisher::FinishRelease(uint16_t packet_id, const Held& held) {
       !mqtt::IsServerSubject(subject) &&
       (client.HasPublishPermission(subject) ||
        (allowed->replies() && !allowed->DeniesPublish(subject)))) {
-    const std::string id =
-        std::string(mqtt::kQos2IdPrefix) + std::to_string(held.sequence) + "-" + mqtt_.hash();
+    std::string id(mqtt::LastHeader(held.headers, mqtt::kHeldIdHeader));
+    // It was held by 0.2.0 or nats-server. 0.2.0 may have published it already, with this id.
+    if (!id.starts_with(mqtt::kQos2IdPrefix))
+      id = std::string(mqtt::kQos2IdPrefix) + std::to_string(held.sequence) + "-" + mqtt_.hash();
     // So that a user's stream, too, takes it only once.
     if (mqtt::LastHeader(headers, "Nats-Msg-Id").empty())
       mqtt::AddHeader("Nats-Msg-Id", id, headers);
@@ -316,7 +308,7 @@ void MqttPublisher::FinishRelease(uint16_t packet_id, const Held& held) {
                        .retain = marks.retain,
                        .reply = reply,
                        .message_id = id,
-                       .client = &client},
+                       .user = RetainingUser(client)},
                       &client, session.writes());
   }
   has_qos_writes_ = true;

@@ -17,15 +17,7 @@
 
 namespace martlet::session {
 
-class ClientSession;
 class MqttClient;
-
-struct MappedSubject {
-  std::string_view subject;  // valid until the next call; empty: the mapping drops the message
-  bool is_random = false;
-};
-/// Applies the mappings of the client's account.
-MappedSubject MapSubject(const ClientSession& client, std::string_view subject);
 
 /// A message with QoS 2 must be published once, also if the client repeats it to another server.
 /// So that of a durable session is held in a stream until its PUBREL, and is then stored under an

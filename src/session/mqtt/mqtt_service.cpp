@@ -1,5 +1,6 @@
 #include "session/mqtt/mqtt_service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "auth/nkey.h"
@@ -80,11 +81,7 @@ void MqttService::OnNatsPublish(const Message& message, ClientSession& client) {
       return;
     }
     StoreQueue& writes = AccountOf(message.account).own_writes();
-    if (writes.is_overfull()) {
-      context_.stats.mqtt_store_failures.Add();
-      writes.account().LogRarely("MQTT copies of NATS messages are dropped: JetStream is behind");
-      continue;
-    }
+    if (!HasRoomForCopies(writes)) continue;
     const std::string id = marks.qos == 2 ? NewMessageId() : std::string();
     StoreCopies({.subject = message.subject,
                  .headers = headers,
@@ -92,7 +89,7 @@ void MqttService::OnNatsPublish(const Message& message, ClientSession& client) {
                  .qos = marks.qos,
                  .retain = marks.retain,
                  .message_id = id,
-                 .client = &client},
+                 .user = RetainingUser(client)},
                 writes);
     if (writes.is_full() && !writes.is_stalled()) client.Stall(2, false);
   }
@@ -100,7 +97,16 @@ void MqttService::OnNatsPublish(const Message& message, ClientSession& client) {
 
 void MqttService::OnAccountsChanged(const accounts::Changes& changes) {
   importers_.OnAccountsChanged();
+  for (const accounts::Change& change : changes) {
+    const auto found = accounts_.find(change.id);
+    if (found != accounts_.end() && change.version != nullptr) found->second->Locate();
+  }
   if (sweepers_ != nullptr) sweepers_->OnAccountsChanged(changes);
+}
+
+bool MqttService::is_idle() const {
+  return sessions_.empty() &&
+         std::ranges::all_of(queues_, [](const auto& queue) { return queue.second->empty(); });
 }
 
 void MqttService::OnSettings(const Options& before) {

@@ -73,8 +73,8 @@ class MqttService {
   void OnSettings(const Options& before);
   Leaving leaving() const { return leaving_; }
   void set_leaving(Leaving leaving) { leaving_ = leaving; }
-  /// Whether all sessions have ended and are stored.
-  bool is_idle() const { return sessions_.empty(); }
+  /// Whether all sessions have ended and all is stored.
+  bool is_idle() const;
 
   /// After the clients.
   void Export(handover::Writer& out) const;

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "auth/nkey.h"
 #include "mqtt/headers.h"
 #include "mqtt/sparkplug.h"
 #include "mqtt/topic.h"
@@ -35,13 +36,12 @@ void StoreRetained(const Publication& message, std::string headers, StoreQueue& 
   mqtt::AddHeader("Nmqtt-RFlags",
                   (deletes ? "-" : "") + std::to_string(mqtt::PublishFlags(message.qos, true)),
                   headers);
-  mqtt::AddHeader("Nmqtt-ROrigin", account.service().server_hash(), headers);
-  const ClientSession* const client = message.client;
-  if (client != nullptr && client->user() != nullptr && client->login()->jwt() == nullptr) {
-    const std::string& user = client->user()->options.name;
-    if (!user.empty() && user.find_first_of("\r\n") == user.npos)
-      mqtt::AddHeader("Nmqtt-RSource", user, headers);
-  }
+  const auto fits = [](std::string_view text) {
+    return !text.empty() && text.find_first_of("\r\n") == text.npos;
+  };
+  mqtt::AddHeader("Nmqtt-ROrigin",
+                  fits(message.server) ? message.server : account.service().server_hash(), headers);
+  if (fits(message.user)) mqtt::AddHeader("Nmqtt-RSource", message.user, headers);
   if (account.streams().allows_ttl())
     deletes ? mqtt::AddHeader("Nats-TTL", kDeletionTtl, headers) : AddTtl(headers);
   writes.Add({.kind = message.qos > 0 ? StoreQueue::Kind::kRequired : StoreQueue::Kind::kOptional,
@@ -61,7 +61,31 @@ void PublishCertificate(const Publication& birth, StoreQueue& writes) {
                 writes);
 }
 
+std::string SubjectOfCopy(std::string_view subject) {
+  std::string stored;
+  stored.reserve(mqtt::kMessagePrefix.size() + subject.size());
+  stored.append(mqtt::kMessagePrefix).append(subject);
+  return stored;
+}
+
 }  // namespace
+
+MappedSubject MapSubject(ShardContext& context, AccountId account, std::string_view subject,
+                         std::string& buffer) {
+  const accounts::Routing* const routing = context.versions.RoutingOf(account);
+  if (routing == nullptr || routing->mappings.empty()) return {subject};
+  const uint32_t place = context.cache.Match(account, subject).mapping;
+  if (place == subject::MatchResult::kNoMapping) return {subject};
+  const accounts::Mapping& mapping = routing->mappings[place];
+  subject = mapping.Apply(subject, context.cluster_name, context.random, buffer);
+  if (!mqtt_limits::FitsAsSubject(subject.size(), *context.options)) subject = {};
+  return {subject, mapping.is_random()};
+}
+
+std::string_view RetainingUser(const ClientSession& client) {
+  if (client.user() == nullptr || client.login()->jwt() != nullptr) return {};
+  return client.user()->options.name;
+}
 
 void PublishWithCopies(Publication message, Recipient* publisher, StoreQueue& writes) {
   MqttAccount& account = writes.account();
@@ -87,33 +111,53 @@ void StoreCopies(const Publication& message, StoreQueue& writes) {
   if (message.retain) StoreRetained(message, headers, writes);
   if (message.qos == 0) return;
 
-  const auto store = [&](StoreQueue::Kind kind, AccountId to, std::string_view subject,
-                         std::string own_headers) {
-    std::string stored_subject;
-    stored_subject.reserve(mqtt::kMessagePrefix.size() + subject.size());
-    stored_subject.append(mqtt::kMessagePrefix).append(subject);
-    writes.Add({.kind = kind,
-                .account = to,
-                .subject = std::move(stored_subject),
-                .headers = std::move(own_headers),
-                .body = std::string(message.body)});
-  };
-  // An importer's limits must not fail the exporter's publish.
-  size_t copies = 0;
-  account.service().importers().ForEachCopy(
-      account.id(), message.subject, [&](AccountId to, std::string_view subject) {
-        std::string imported = headers;
-        if (!message.message_id.empty()) {
-          mqtt::AddHeader("Nats-Msg-Id",
-                          std::string(message.message_id) + "-" + std::to_string(++copies),
-                          imported);
-        }
-        store(StoreQueue::Kind::kImported, to, subject, std::move(imported));
-      });
+  StoreImportedCopies(message, headers, writes, false);
   if (!message.message_id.empty()) mqtt::AddHeader("Nats-Msg-Id", message.message_id, headers);
   // One with QoS 2 that has been sent must stay until its exchange is complete.
   if (account.streams().allows_ttl() && message.qos == 1) AddTtl(headers);
-  store(StoreQueue::Kind::kRequired, account.id(), message.subject, std::move(headers));
+  writes.Add({.kind = StoreQueue::Kind::kRequired,
+              .account = account.id(),
+              .subject = SubjectOfCopy(message.subject),
+              .headers = std::move(headers),
+              .body = std::string(message.body)});
+}
+
+void StoreImportedCopies(const Publication& message, std::string_view headers, StoreQueue& writes,
+                         bool only_in_cluster) {
+  MqttService& service = writes.account().service();
+  Importers& importers = service.importers();
+  for (const Importers::Copy& copy : importers.CopiesOf(writes.account().id(), message.subject)) {
+    const Importers::Streams streams = importers.StreamsOf(copy.account);
+    const bool is_remote = streams == Importers::Streams::kRemote;
+    if (streams == Importers::Streams::kNone || (is_remote && only_in_cluster)) continue;
+    const MqttAccount& importer = service.AccountOf(copy.account);
+    std::string own(headers);
+    if (!message.message_id.empty())
+      mqtt::AddHeader("Nats-Msg-Id", IdOfCopy(message.message_id, importer.name(), copy.subject),
+                      own);
+    if (is_remote && importer.has_local_streams()) {
+      // The answers of other domains do not count, so none would come.
+      service.bus().Send(copy.account, SubjectOfCopy(copy.subject), {}, own, message.body);
+      continue;
+    }
+    // An importer's limits must not fail the exporter's publish.
+    writes.Add({.kind = StoreQueue::Kind::kImported,
+                .account = copy.account,
+                .subject = SubjectOfCopy(copy.subject),
+                .headers = std::move(own),
+                .body = std::string(message.body)});
+  }
+}
+
+std::string IdOfCopy(std::string_view id, std::string_view account, std::string_view subject) {
+  return std::string(id) + "-" + auth::ShortHash(std::string(account).append(" ").append(subject));
+}
+
+bool HasRoomForCopies(const StoreQueue& writes) {
+  if (!writes.is_overfull()) return true;
+  writes.account().context().stats.mqtt_store_failures.Add();
+  writes.account().LogRarely("MQTT copies of NATS messages are dropped: JetStream is behind");
+  return false;
 }
 
 void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers, bool stores) {
@@ -134,6 +178,8 @@ void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers, bool
                      .qos = will.qos,
                      .retain = will.retain,
                      .message_id = id,
+                     .user = will.user,
+                     .server = will.server,
                      .delivers = delivers,
                      .stores = stores},
                     nullptr, writes);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "mqtt/session_record.h"
@@ -11,6 +12,17 @@ namespace martlet::session {
 
 class ClientSession;
 
+struct MappedSubject {
+  std::string_view subject;  // it may lie in the buffer; empty: the mapping drops the message
+  bool is_random = false;
+};
+/// Applies the mappings of an account.
+MappedSubject MapSubject(ShardContext& context, AccountId account, std::string_view subject,
+                         std::string& buffer);
+
+/// The name under which a reload can take the permission for a retained message. May be empty.
+std::string_view RetainingUser(const ClientSession& client);
+
 /// A message that has been mapped and permitted. Its account is that of the queue.
 struct Publication {
   std::string_view subject;
@@ -19,8 +31,9 @@ struct Publication {
   uint8_t qos = 0;
   bool retain = false;
   std::string_view reply = {};
-  std::string_view message_id = {};       // keeps a stored copy from being stored twice
-  const ClientSession* client = nullptr;  // the publisher; null: the server
+  std::string_view message_id = {};  // keeps a stored copy from being stored twice
+  std::string_view user = {};        // see RetainingUser()
+  std::string_view server = {};      // the hash of the one that knows the user; empty: this one
   bool delivers = true;
   bool stores = true;
 };
@@ -31,6 +44,14 @@ void PublishWithCopies(Publication message, Recipient* publisher, StoreQueue& wr
 /// Adds the writes that its QoS and its retain flag ask for. A copy with QoS is stored in each
 /// account that the message enters through imports.
 void StoreCopies(const Publication& message, StoreQueue& writes);
+
+/// The part of that for other accounts. `headers` are those of a stored copy.
+void StoreImportedCopies(const Publication& message, std::string_view headers, StoreQueue& writes,
+                         bool only_in_cluster);
+/// The id of a further copy, which every server derives alike.
+std::string IdOfCopy(std::string_view id, std::string_view account, std::string_view subject);
+/// For publishers that cannot be stopped. Counts and logs the loss if there is none.
+bool HasRoomForCopies(const StoreQueue& writes);
 
 /// Unless it `stores`, only subscribers get it; unless it `delivers`, only the streams.
 void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers = true,

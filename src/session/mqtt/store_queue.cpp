@@ -6,6 +6,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "base/go_text.h"
+#include "mqtt/write_order.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -20,6 +21,16 @@ size_t BytesOf(const StoreQueue::Write& write) {
 // A retry of what was only slow stores it twice, so this is longer than a sync should ever take.
 uint64_t StoreTimeoutMs(const Options& options) {
   return mqtt_limits::ApiTimeoutMs(options) / 2 + 1;
+}
+
+bool IsCopy(const StoreQueue::Write& write) {
+  using Kind = StoreQueue::Kind;
+  return write.kind == Kind::kRequired || write.kind == Kind::kOptional ||
+         write.kind == Kind::kImported;
+}
+
+bool IsRetainedCopy(const StoreQueue::Write& write) {
+  return write.subject.starts_with(mqtt::kRetainedPrefix);
 }
 
 bool IsStored(const StoreQueue::Write& write, const mqtt::ApiReply& reply) {
@@ -41,10 +52,32 @@ void StoreQueue::Add(Write write) {
   if (number_ == 0) number_ = account_.service().AddQueue(*this);
   if (empty()) progress_ms_ = context.timers.now();
   if (!timer_.armed()) context.timers.Arm(timer_, StoreTimeoutMs(*context.options));
+  Append(std::move(write));
+  if (!is_blocked_ && writes_.back().kind != Kind::kDelete) Transmit(writes_.back());
+}
+
+void StoreQueue::Append(Write write) {
   bytes_ += BytesOf(write);
   write.number = first_ + writes_.size();
+  if (IsCopy(write)) {
+    const auto [last, is_first] = last_copies_.try_emplace({write.account, IsRetainedCopy(write)});
+    const uint64_t previous = std::exchange(last->second, write.number);
+    if (!is_first && previous >= first_) {
+      write.to_previous = static_cast<uint32_t>(write.number - previous);
+      writes_[previous - first_].to_next = write.to_previous;
+    }
+  }
   writes_.push_back(std::move(write));
-  if (!is_blocked_ && writes_.back().kind != Kind::kDelete) Transmit(writes_.back());
+}
+
+StoreQueue::Write* StoreQueue::PreviousOf(const Write& write) {
+  if (write.to_previous == 0 || write.number - first_ < write.to_previous) return nullptr;
+  Write& previous = writes_[write.number - first_ - write.to_previous];
+  return previous.is_done ? nullptr : &previous;
+}
+
+StoreQueue::Write* StoreQueue::NextOf(const Write& write) {
+  return write.to_next == 0 ? nullptr : &writes_[write.number - first_ + write.to_next];
 }
 
 void StoreQueue::AckAfterWrites(const mqtt::Ack& ack) {
@@ -60,11 +93,23 @@ void StoreQueue::Transmit(Write& write) {
   const bool is_own = write.account == account_.id();
   MqttAccount& account = is_own ? account_ : account_.service().AccountOf(write.account);
   if (is_own && account.streams().Require() != StreamSetup::State::kReady) return Block();
+  const Write* const previous = PreviousOf(write);
+  write.is_deferred = previous != nullptr && previous->is_deferred;
+  if (write.is_deferred) return;
 
   std::string& reply = account_.service().scratch().reply;
   reply.assign(account.reply_prefix()).append("W");
   mqtt::AppendToken(number_, reply);
-  mqtt::AppendToken(write.number, reply);
+  if (IsCopy(write)) {
+    const mqtt::WriteTag tag = {.number = write.number,
+                                .distance = previous == nullptr ? 0 : write.to_previous,
+                                .attempt = ++write.attempt,
+                                .stream = account.stream_id(IsRetainedCopy(write)),
+                                .is_local = account.has_local_streams() ? 1U : 0U};
+    tag.AppendTo(reply);
+  } else {
+    mqtt::AppendToken(write.number, reply);
+  }
   write.is_sent = true;
   bool is_taken = false;
   if (write.replacing == Replacing::kPurging) {
@@ -94,6 +139,11 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
   if (write.is_done || !write.is_sent || write.account != from.id()) return;
   const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
   if (from.IsOfOtherDomain(reply)) return;
+  if (reply.description == mqtt::kWriteOutOfOrder) return OnOutOfOrder(write, message.subject);
+  if (reply.ok() && IsCopy(write)) {
+    uint64_t& id = from.stream_id(IsRetainedCopy(write));
+    id = reply.stream_id != 0 ? reply.stream_id : std::max(id, mqtt::WriteTag::kNoStream);
+  }
   if (reply.is_temporary) return write.kind == Kind::kImported ? void() : Block();
   if (write.kind == Kind::kHold && OnHoldReply(write, reply)) return;
   if (IsStored(write, reply)) {
@@ -102,7 +152,23 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
   } else {
     Fail(write, mqtt::Reason::kQuotaExceeded, reply.description);
   }
+  SendDeferred(NextOf(write));
   Advance();
+}
+
+// All that were sent behind it are refused too. The previous one is not repeated yet: after a
+// planned change of leader it is stored, and its ack is on the way.
+void StoreQueue::OnOutOfOrder(Write& write, std::string_view reply_subject) {
+  const std::optional<mqtt::WriteTag> tag = mqtt::WriteTag::Parse(reply_subject);
+  if (!tag || tag->attempt != write.attempt || write.is_deferred) return;
+  for (Write* one = &write; one != nullptr; one = NextOf(*one)) one->is_deferred = true;
+  if (PreviousOf(write) == nullptr && tag->distance != 0) SendDeferred(&write);
+}
+
+void StoreQueue::SendDeferred(Write* first) {
+  for (Write* one = first; one != nullptr && one->is_deferred && !is_blocked_; one = NextOf(*one)) {
+    if (!one->is_done) Transmit(*one);
+  }
 }
 
 // Returns false if the answer decides about the write.
@@ -174,10 +240,14 @@ void StoreQueue::Advance() {
 void StoreQueue::Retry() {
   is_blocked_ = false;
   retried_ms_ = account_.context().timers.now();
+  const bool is_overdue = retried_ms_ >= progress_ms_ + StoreTimeoutMs(*account_.context().options);
   absl::flat_hash_set<std::pair<AccountId, std::string_view>> repeated;
   for (size_t i = 0; i < writes_.size() && !is_blocked_; ++i) {
     Write& write = writes_[i];
-    const bool is_copy = write.kind != Kind::kHold && write.kind != Kind::kDelete;
+    // A refusal in this account says nothing about a copy that is under way in another.
+    if (write.kind == Kind::kImported && write.is_sent && !write.is_deferred && !is_overdue)
+      continue;
+    const bool is_copy = IsCopy(write);
     const std::pair<AccountId, std::string_view> key(write.account, write.subject);
     if (write.is_done ? !is_copy || !repeated.contains(key)
                       : write.kind == Kind::kDelete && i >= settled_) {
@@ -191,12 +261,26 @@ void StoreQueue::Retry() {
   }
 }
 
-void StoreQueue::GiveUp(bool only_imported) {
+// An importer's stream that has a subscription is waited for longer, because a leader that hangs
+// keeps that, and it takes a while to replace it.
+void StoreQueue::GiveUpOverdue() {
+  const ShardContext& context = account_.context();
   const StreamSetup& streams = account_.streams();
-  const bool has_failed = streams.state() == StreamSetup::State::kFailed;
+  Importers& importers = account_.service().importers();
+  const uint64_t waited_ms = context.timers.now() - progress_ms_;
+  const uint64_t timeout_ms = mqtt_limits::ApiTimeoutMs(*context.options);
   for (Write& write : writes_) {
-    if (write.is_done || (only_imported && write.kind != Kind::kImported)) continue;
-    if (write.kind == Kind::kImported) account_.service().importers().OnSilent(write.account);
+    if (write.is_done) continue;
+    const bool is_imported = write.kind == Kind::kImported;
+    const bool has_failed = !is_imported && streams.state() == StreamSetup::State::kFailed;
+    if (is_imported) {
+      if (waited_ms < timeout_ms ||
+          (waited_ms < 2 * timeout_ms && importers.Listens(write.account)))
+        continue;
+      importers.OnSilent(write.account);
+    } else if (!has_failed && waited_ms < mqtt_limits::ApiDeadlineMs(*context.options)) {
+      continue;
+    }
     Fail(write, has_failed ? mqtt::Reason::kUnspecified : mqtt::Reason::kServerUnavailable,
          has_failed ? streams.failure().description : "JetStream has not answered in time");
   }
@@ -206,10 +290,7 @@ void StoreQueue::OnTimer() {
   ShardContext& context = account_.context();
   const uint64_t now = context.timers.now();
   const uint64_t timeout_ms = StoreTimeoutMs(*context.options);
-  const bool is_late = account_.streams().state() == StreamSetup::State::kFailed ||
-                       now >= progress_ms_ + mqtt_limits::ApiDeadlineMs(*context.options);
-  if (is_late || now >= progress_ms_ + mqtt_limits::ApiTimeoutMs(*context.options))
-    GiveUp(!is_late);
+  GiveUpOverdue();
   bool has_conflict = false;
   for (Write& write : writes_) {
     if (write.kind == Kind::kHold && !holds_) write.is_done = true;
@@ -251,6 +332,8 @@ void StoreQueue::Export(handover::Writer& out) const {
     out.Flag(write.is_done);
     out.Enum(write.failure);
     out.Number(write.sequence);
+    out.Number(write.attempt);
+    out.Flag(write.is_deferred);
   }
 }
 
@@ -278,11 +361,11 @@ void StoreQueue::Import(handover::Reader& in) {
         .is_done = one.Flag(),
         .failure = one.Enum(kLastReason),
         .sequence = one.Number(),
-        .number = first_ + writes_.size()};
+        .attempt = one.As<uint32_t>(),
+        .is_deferred = one.Flag()};
     if (!write.is_done && (write.subject.empty() || !handover::IsWord(write.subject)))
       return one.Fail("an MQTT write has an invalid subject");
-    bytes_ += BytesOf(write);
-    writes_.push_back(std::move(write));
+    Append(std::move(write));
   }
   settled_ = std::min<size_t>(settled, writes_.size());
   if (number != 0) number_ = account_.service().AddQueue(*this, number);

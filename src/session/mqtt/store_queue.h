@@ -6,6 +6,9 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include <absl/container/flat_hash_map.h>
 
 #include "base/timer_wheel.h"
 #include "handover/fields.h"
@@ -18,7 +21,8 @@ namespace martlet::session {
 class MqttAccount;
 
 /// Writes are under way together. An ack leaves when all writes before it are stored, so acks keep
-/// their order. What a stream has not confirmed is sent again, until a deadline.
+/// their order. What a stream has not confirmed is sent again, until a deadline. A copy names the
+/// unconfirmed one before it, without which the stream refuses it (mqtt/write_order.h).
 ///
 /// Thread: its shard's.
 /// Bound:  see is_full(); the owner stops adding then.
@@ -49,6 +53,11 @@ class StoreQueue {
     uint64_t sequence = 0;  // in its stream; 0: not known
     uint64_t number = 0;    // in the queue
     Replacing replacing = Replacing::kNo;
+    // Of a copy: the distances to its neighbours for the same stream. 0: there is none.
+    uint32_t to_previous = 0;
+    uint32_t to_next = 0;
+    uint32_t attempt = 0;
+    bool is_deferred = false;  // it is sent when the previous one is confirmed, or sent again
   };
 
   class Host {
@@ -97,10 +106,16 @@ class StoreQueue {
   static constexpr size_t kWritesMax = 1024;
   static constexpr size_t kBytesMax = size_t{8} << 20;
 
+  void Append(Write write);
+  /// Null: there is none, or it is done.
+  Write* PreviousOf(const Write& write);
+  Write* NextOf(const Write& write);
+  void OnOutOfOrder(Write& write, std::string_view reply_subject);
+  void SendDeferred(Write* first);
   void Transmit(Write& write);
   void Block();
   bool OnHoldReply(Write& write, const mqtt::ApiReply& reply);
-  void GiveUp(bool only_imported);
+  void GiveUpOverdue();
   void Fail(Write& write, mqtt::Reason reason, std::string_view why);
   void Advance();
   void OnTimer();
@@ -109,6 +124,8 @@ class StoreQueue {
   Host* const host_;
   uint64_t number_ = 0;  // in the service; 0: it has never written
   std::deque<Write> writes_;
+  /// The number of the last copy for each account's stream of retained messages, and of others.
+  absl::flat_hash_map<std::pair<AccountId, bool>, uint64_t> last_copies_;
   uint64_t first_ = 0;  // the number of the first of them
   size_t settled_ = 0;  // so many of the first are done, or are deletions that may be sent
   size_t bytes_ = 0;

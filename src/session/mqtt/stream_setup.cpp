@@ -2,7 +2,9 @@
 
 #include <string>
 
+#include "auth/nkey.h"
 #include "base/go_text.h"
+#include "mqtt/session_record.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_service.h"
 
@@ -22,7 +24,14 @@ void StreamSetup::Recheck() {
   }
 }
 
+void StreamSetup::Forget() {
+  for (ApiClient::Pending& call : calls_) call.reset();
+  unfinished_ = 0;
+  state_ = State::kUnknown;
+}
+
 void StreamSetup::Begin() {
+  old_sessions_.clear();
   unfinished_ = calls_.size();
   lacks_ttl_ = false;
   for (size_t stream = 0; stream < calls_.size(); ++stream) LookUp(stream);
@@ -75,6 +84,7 @@ void StreamSetup::Create(size_t stream, int replicas) {
       account_.Log(base::LogLevel::kInfo, "Creating MQTT streams/consumers with replicas " +
                                               std::to_string(replicas) + " for account " +
                                               base::GoQuote(account_.name()));
+      if (account_.has_local_streams()) return FindOldSessions(0);
     }
     Finish(stream, reply);
   };
@@ -83,6 +93,68 @@ void StreamSetup::Create(size_t stream, int replicas) {
                        .body = mqtt::StreamConfig(name, account_.domain_token(), replicas),
                        .kind = ApiRequest::Kind::kSetup},
                       on_reply);
+}
+
+// Early releases of nats-server kept a stream for each session. Clients wait until those records
+// are in the new stream. Each step may be repeated, also by other shards at the same time.
+void StreamSetup::FindOldSessions(uint64_t offset) {
+  const auto on_reply = [this, offset](const mqtt::ApiReply& reply) {
+    if (!reply.ok())
+      account_.LogRarely("Unable to transfer MQTT session streams: " + reply.description);
+    const mqtt::StreamNames page = mqtt::ReadStreamNames(reply.body);
+    for (const std::string& name : page.names) {
+      if (name.starts_with("$MQTT_sess_") && handover::IsWord(name) &&
+          subject::IsValidLiteral(name))
+        old_sessions_.push_back(name);
+    }
+    const uint64_t next = offset + page.names.size();
+    next > offset&& next < page.total ? FindOldSessions(next) : MoveOldSession();
+  };
+  account_.api().Send(calls_[0],
+                      {.subject = account_.ApiSubject("STREAM", "NAMES"),
+                       .body = R"({"offset":)" + std::to_string(offset) + "}",
+                       .kind = ApiRequest::Kind::kSetup},
+                      on_reply);
+}
+
+void StreamSetup::MoveOldSession() {
+  if (old_sessions_.empty()) return Finish(0, {});
+  std::string stream = std::move(old_sessions_.back());
+  old_sessions_.pop_back();
+  account_.api().Send(
+      calls_[0],
+      {.subject = account_.ApiSubject("STREAM.MSG.GET", stream),
+       .body = mqtt::LastMessageBody(stream),
+       .kind = ApiRequest::Kind::kSetup},
+      [this, stream](const mqtt::ApiReply& reply) { StoreOldSession(stream, reply); });
+}
+
+void StreamSetup::StoreOldSession(const std::string& stream, const mqtt::ApiReply& loaded) {
+  const auto on_stored = [this, name = stream](const mqtt::ApiReply& reply) {
+    if (!reply.ok()) {
+      if (!reply.is_conflict() && reply.error != mqtt::ApiError::kStreamNotFound)
+        account_.LogRarely("Unable to transfer the session in " + name + ": " + reply.description);
+      return MoveOldSession();
+    }
+    account_.Log(base::LogLevel::kInfo, "  Transferring stream " + base::GoQuote(name) + " to " +
+                                            base::GoQuote(mqtt::kSessionStream));
+    account_.api().Send(
+        calls_[0],
+        {.subject = account_.ApiSubject("STREAM.DELETE", name), .kind = ApiRequest::Kind::kSetup},
+        [this](const mqtt::ApiReply&) { MoveOldSession(); });
+  };
+  if (!loaded.ok()) return on_stored(loaded);
+  const auto message = mqtt::ReadStoredMessage(loaded.body);
+  const auto record = message ? mqtt::DecodeSessionRecord(message->body) : std::nullopt;
+  if (!record)
+    return on_stored({.error = mqtt::ApiError::kUnreadable, .description = "it has none"});
+  account_.api().Send(calls_[0],
+                      {.subject = std::string(mqtt::kSessionPrefix) + account_.domain_token() +
+                                  auth::ShortHash(record->client_id),
+                       .body = message->body,
+                       .headers = "NATS/1.0\r\nNats-Expected-Last-Subject-Sequence:0\r\n\r\n",
+                       .kind = ApiRequest::Kind::kSetup},
+                      on_stored);
 }
 
 void StreamSetup::SetSessionSubjects(std::string_view filter) {

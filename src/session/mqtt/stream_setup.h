@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "handover/fields.h"
 #include "mqtt/stream_api.h"
@@ -24,6 +25,8 @@ class StreamSetup {
   State Require();
   /// A request has found no stream. Others go on meanwhile: it may only be changing its leader.
   void Recheck();
+  /// They are in another domain now.
+  void Forget();
 
   State state() const { return state_; }
   /// REQUIRES: the state is kFailed.
@@ -44,6 +47,9 @@ class StreamSetup {
   void LookUp(size_t stream);
   void OnFound(size_t stream, const mqtt::ApiReply& reply);
   void Create(size_t stream, int replicas);
+  void FindOldSessions(uint64_t offset);
+  void MoveOldSession();
+  void StoreOldSession(const std::string& stream, const mqtt::ApiReply& loaded);
   void SetSessionSubjects(std::string_view filter);
   void Finish(size_t stream, const mqtt::ApiReply& reply);
 
@@ -54,6 +60,7 @@ class StreamSetup {
   size_t unfinished_ = 0;
   uint64_t next_check_ms_ = 0;
   std::string session_prefix_;
+  std::vector<std::string> old_sessions_;  // the streams that are still to be converted
   mqtt::ApiReply failure_;
   std::array<ApiClient::Pending, mqtt::kStreams.size()> calls_;
 };

@@ -1,0 +1,19 @@
+// Applies this side's mappings and imports to the MQTT copies that come over a leaf link.
+#pragma once
+
+#include "delivery/message.h"
+#include "delivery/origin.h"
+#include "leaf/rules.h"
+
+namespace martlet::session {
+
+class MqttService;
+
+/// The publisher's server makes the copies for the streams, but knows only its own accounts.
+/// Filters with QoS take nothing but copies, so these have to go wherever the message goes.
+///
+/// `run` has headers. Returns false if another message has been published in its place.
+bool PassLinkCopies(MqttService& service, const delivery::Message& run, const leaf::Rules& rules,
+                    const delivery::Source& source);
+
+}  // namespace martlet::session
