@@ -19,7 +19,7 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
   const std::string& account = core_.accounts[message.account].name;
   const bool is_ordinary = !message.subject.starts_with('$') && !message.is_private &&
                            !IsForClientsOnly(origin) && !queues.starts_with(kGatewayMark) &&
-                           message.reply.empty();
+                           message.reply.empty() && message.trail_bytes == 0;
   if (is_ordinary) [[likely]] {
     AppendRouteMessage(message, account, queues, takes_headers_, outbound());
   } else {
@@ -57,6 +57,7 @@ void GatewayRecipient::AppendRewritten(Message message, std::string_view queues,
   MarkedQueues marked(queues.begin(), queues.end());
   if (is_martlet_ && IsForClientsOnly(origin)) marked = WithMark(kForClientsOnly, queues);
   if (is_martlet_ && message.is_private) marked = WithMark(kPrivateMark, ViewOf(marked));
+  if (is_martlet_) AppendTrailMark(message.trail(), marked);
   AppendRouteMessage(message, core_.accounts[message.account].name, ViewOf(marked), takes_headers_,
                      outbound());
 }

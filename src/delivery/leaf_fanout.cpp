@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/go_text.h"
 #include "delivery/gateway_choice.h"
+#include "delivery/import_trail.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/route_exports.h"
 
@@ -49,6 +51,22 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
   if (peer.import == nullptr) return peer.rules->Sends(message.subject, filter.queue());
   return !message.is_private &&
          peer.rules->Sends(peer.import->ToLocal(message.subject, renamed_), filter.queue());
+}
+
+bool LeafFanout::CheckTrail(const Message& message) {
+  constexpr uint64_t kWarningMs = 10'000;
+  if (!EndsAt(message.trail(), core_.TrailStepFor(message))) return false;
+  // It cannot have left from here. Another cluster may have the same name.
+  if (!core_.versions.ExportsStreams(message.account) &&
+      core_.cache.Match(message.account, message.subject).imports.empty())
+    return false;
+  if (core_.timers.now() < next_warning_ms_) return true;
+  next_warning_ms_ = core_.timers.now() + kWarningMs;
+  core_.log.Write(base::LogLevel::kWarning,
+                  "A message on " + base::GoQuote(message.subject) + " has returned to account " +
+                      base::GoQuote(core_.accounts[message.account].name) +
+                      " and was dropped: the imports of linked servers form a cycle");
+  return true;
 }
 
 bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& message,

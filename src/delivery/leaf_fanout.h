@@ -33,11 +33,18 @@ class LeafFanout {
   [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
                                                 const Message& message, const Source& source);
 
+  /// Whether imports have led a message from a link or a gateway back to where it has been. The
+  /// caller must then drop it. This invalidates matches.
+  bool HasCircled(const Message& message) {
+    return message.trail_bytes != 0 && CheckTrail(message);
+  }
+
   /// The cluster of the hub whose message is being delivered. An import removes it from the
   /// message.
   void set_hub(std::string_view origin) { hub_ = origin; }
 
  private:
+  [[gnu::noinline]] bool CheckTrail(const Message& message);
   [[gnu::cold]] bool AddGatewayPrefix(const subject::Filter& reply,
                                       const subject::MatchResult& match, const Message& message);
 
@@ -45,6 +52,7 @@ class LeafFanout {
   PeerFanout& peers_;
   std::string_view hub_ = kNoLeafOrigin;
   std::string renamed_;
+  uint64_t next_warning_ms_ = 0;
 };
 
 }  // namespace martlet::delivery

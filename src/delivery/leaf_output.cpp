@@ -15,11 +15,18 @@ void LeafOutput::SendLine(std::string_view line) {
 
 void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
   ShardCore& core = connection_.core();
+  if (message.trail_bytes != 0) [[unlikely]] {
+    out().Append("+OK ");
+    out().Append(message.trail());
+    out().Append("\r\n");
+  }
   if (!queues.starts_with(kGatewayMark)) [[likely]] {
     AppendLeafMessage(message, queues, takes_headers, out());
   } else {
     AppendResponse(message, queues, takes_headers);
   }
+  if (message.trail_bytes != 0) [[unlikely]]
+    out().Append("+OK\r\n");
   const uint64_t bytes = message.count * message.payload.size();
   core.stats.leaf_out_messages.Add(message.count);
   core.stats.leaf_out_bytes.Add(bytes);

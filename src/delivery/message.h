@@ -19,9 +19,10 @@ inline constexpr std::string_view kNoLeafOrigin = "_";
 /// followed by CR LF.
 struct Message {
   subject::AccountId account = subject::kGlobalAccount;
-  bool is_private = false;  // it has come through a service import: no stream import shows it
+  bool is_private : 1 = false;  // it has come through a service import: no stream import shows it
   // The first server has found subject::kTransferGroup for it, or a hub has named the other group.
-  bool is_in_transfer = false;
+  bool is_in_transfer : 1 = false;
+  uint8_t trail_bytes = 0;
   uint16_t leaf_origin_bytes = 0;
   std::string_view subject;
   std::string_view shown_subject;     // what subscribers read in its place; empty: the subject
@@ -34,15 +35,21 @@ struct Message {
   const uint32_t* picks = nullptr;     // numbers of the messages that are meant; null: all in order
   std::string_view payload;            // the first one: header block and body
   base::KeptMemory* memory = nullptr;  // holds the payloads; null: it cannot be kept
-  const char* leaf_origin_data = nullptr;
+  const char* leaf_origin_data = nullptr;  // the trail follows it
 
   /// The cluster behind the link by which it has entered its account, here or on a peer. Empty: it
   /// is not from a link.
   std::string_view leaf_origin() const { return {leaf_origin_data, leaf_origin_bytes}; }
-  /// REQUIRES: it has at most kLeafOriginBytesMax bytes.
+  /// Removes the trail. REQUIRES: it has at most kLeafOriginBytesMax bytes.
   void set_leaf_origin(std::string_view origin) {
     leaf_origin_data = origin.data();
     leaf_origin_bytes = static_cast<uint16_t>(origin.size());
+    trail_bytes = 0;
+  }
+  /// See import_trail.h.
+  std::string_view trail() const { return {leaf_origin_data + leaf_origin_bytes, trail_bytes}; }
+  std::string_view origin_and_trail() const {
+    return {leaf_origin_data, size_t{leaf_origin_bytes} + trail_bytes};
   }
 
   /// The payload of one of `count`, with its line end.

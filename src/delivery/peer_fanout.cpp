@@ -172,6 +172,7 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
   } else {
     Message imported = message;
     imported.subject = peer.import->ToLocal(message.subject, renamed_);
+    SetTrail(imported, message.trail(), core_.TrailStepFor(message), trail_);
     output.Deliver(imported, queues, peer.takes_headers);
   }
   local_.Pace(output.connection(), output.pending_bytes(), source);

@@ -86,6 +86,7 @@ class PeerFanout {
   absl::flat_hash_map<subject::RouteKey, size_t> places_;  // of the targets behind the first few
   const char* own_reply_ = nullptr;
   std::string_view other_reply_;
+  std::string trail_;
   std::string renamed_;  // the subject of an imported message
 };
 

@@ -16,6 +16,7 @@ namespace {
 [[gnu::noinline]] MarkedQueues WithMarksOf(const Message& message, std::string_view queues) {
   MarkedQueues all = message.is_private ? WithMark(kPrivateMark, queues)
                                         : MarkedQueues(queues.begin(), queues.end());
+  AppendTrailMark(message.trail(), all);
   return message.is_in_transfer ? WithMark(ViewOf(all), kTransferMark) : all;
 }
 
@@ -28,7 +29,8 @@ void RouteRecipient::Deliver(const Message& message, std::string_view queues) {
   const auto append = message.leaf_origin_bytes != 0 && takes_leaf_origins_
                           ? &AppendRoutedLeafMessage
                           : &AppendRouteMessage;
-  if ((message.is_private || message.is_in_transfer) && is_martlet_) [[unlikely]] {
+  if ((message.is_private || message.is_in_transfer || message.trail_bytes != 0) && is_martlet_)
+      [[unlikely]] {
     const MarkedQueues marked = WithMarksOf(message, queues);
     append(message, account, ViewOf(marked), takes_headers_, out());
   } else {

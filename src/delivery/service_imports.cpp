@@ -122,6 +122,13 @@ bool ServiceImports::Request(const accounts::Link& link, const Message& message,
   Message request = message;
   request.account = link.exporter();
   request.set_leaf_origin({});
+  // A cycle over several servers has a link, and passes the first import of a chain again.
+  const LeafOptions& links = core_.options->leafnodes;
+  if (depth_ == 1 && (links.port != 0 || !links.remotes.empty())) {
+    SetTrail(request, message.trail(), core_.TrailStepFor(message), frame.trail);
+  } else if (message.trail_bytes != 0) {
+    SetTrail(request, message.trail(), frame.trail);
+  }
   request.is_private = core_.versions.ExportsStreams(request.account);
   request.subject = RemoteSubject(link, message, frame);
   constexpr std::string_view kLongestReply = "_R_.12345678.123456789012.12345678.T";

@@ -53,7 +53,7 @@ class ServiceImports {
   // What a message needs in the account behind one crossing.
   struct Frame {
     const accounts::Link* link = nullptr;  // null: of a response
-    std::string subject, mapped, reply, info, payload;
+    std::string subject, mapped, reply, info, payload, trail;
     std::array<char, 20> header_size{}, size{};
   };
 

@@ -16,6 +16,7 @@
 #include "base/timer_wheel.h"
 #include "delivery/backlog_subjects.h"
 #include "delivery/chunk_pool.h"
+#include "delivery/import_trail.h"
 #include "delivery/output_budget.h"
 #include "delivery/shard_outbox.h"
 #include "delivery/shard_stats.h"
@@ -58,6 +59,7 @@ struct ShardCore {
   base::Log& log;
   const Options* options;
   std::string_view cluster_name;      // for mappings; it lives as long as the options
+  std::string_view server_id;         // it lives as long
   ImportHost* import_host = nullptr;  // null: no account has imports
   /// Ticks are milliseconds of running time, used to measure silence and lateness.
   base::TimerWheel timers;
@@ -140,7 +142,13 @@ struct ShardCore {
                                           handover::Writer& out);
   [[gnu::cold]] static std::vector<RouteTraffic> ImportTraffic(handover::Reader& in);
 
-  std::string mqtt_head;  // of the PUBLISH that is being written
+  /// For a message that leaves its account here through an import.
+  TrailStep TrailStepFor(const Message& message) const {
+    return TrailStepOf(options->cluster.port != 0 ? cluster_name : server_id,
+                       accounts[message.account].name, message.subject);
+  }
+  std::string received_trail;  // of the message from a peer that is being published
+  std::string mqtt_head;       // of the PUBLISH that is being written
 };
 
 }  // namespace martlet::delivery

@@ -14,7 +14,8 @@ using Stamp = subject::Generations::Stamp;
 
 // The fixed part of a message in a ring. It is followed by the stamp and the passed filters if
 // there are any, by the rare fields if one is set, and by the texts in this order: queue, subject,
-// reply, header size, size, shown subject, leaf origin, and the payloads when they are inline.
+// reply, header size, size, shown subject, leaf origin, trail, and the payloads when they are
+// inline.
 struct Header {
   RecordKind kind;
   uint8_t publisher_shard;
@@ -46,6 +47,7 @@ struct Rare {
   uint16_t leaf_origin_bytes;
   bool is_private;
   bool is_in_transfer;
+  uint8_t trail_bytes;
 };
 
 constexpr uint32_t kCrowd = Interconnect::kCrowd;
@@ -60,7 +62,8 @@ bool HasRare(const MessageRecord& record) {
   const Message& message = record.message;
   // A message of a run has a stride, even if it is alone.
   return (record.tried | record.route | message.shown_subject.size() | message.stride |
-          message.leaf_origin_bytes | (message.count - 1) | record.copies / kCrowd) != 0 ||
+          message.leaf_origin_bytes | message.trail_bytes | (message.count - 1) |
+          record.copies / kCrowd) != 0 ||
          record.shared != nullptr || message.picks != nullptr || message.is_private ||
          message.is_in_transfer;
 }
@@ -106,11 +109,13 @@ Message MessageOf(const Header& header, const Rare& rare, const char* at) {
   const std::string_view header_size_text = Take(at, header.header_size_bytes);
   const std::string_view size_text = Take(at, header.size_bytes);
   const std::string_view shown_subject = Take(at, rare.shown_bytes);
-  const char* const leaf_origin = Take(at, rare.leaf_origin_bytes).data();
+  const char* const leaf_origin =
+      Take(at, size_t{rare.leaf_origin_bytes} + rare.trail_bytes).data();
   return {
       .account = header.account,
       .is_private = rare.is_private,
       .is_in_transfer = rare.is_in_transfer,
+      .trail_bytes = rare.trail_bytes,
       .leaf_origin_bytes = rare.leaf_origin_bytes,
       .subject = subject,
       .shown_subject = shown_subject,
@@ -173,7 +178,7 @@ size_t MessageRecord::EncodedBytes() const {
                        message.subject.size() + message.reply.size() + queue.size() +
                        message.header_size_text.size() + message.size_text.size();
   if (!HasRare(*this)) return bytes + message.payload_line(0).size();
-  return bytes + sizeof(Rare) + message.shown_subject.size() + message.leaf_origin_bytes +
+  return bytes + sizeof(Rare) + message.shown_subject.size() + message.origin_and_trail().size() +
          (shared == nullptr ? PayloadsBytes(message) : 0);
 }
 
@@ -211,7 +216,8 @@ size_t MessageRecord::Burden() const { return delivery::Burden(shared, Crowds(co
                             .crowds = Crowds(copies),
                             .leaf_origin_bytes = message.leaf_origin_bytes,
                             .is_private = message.is_private,
-                            .is_in_transfer = message.is_in_transfer});
+                            .is_in_transfer = message.is_in_transfer,
+                            .trail_bytes = message.trail_bytes});
   }
   to = PutBytes(to, queue);
   to = PutBytes(to, message.subject);
@@ -220,7 +226,7 @@ size_t MessageRecord::Burden() const { return delivery::Burden(shared, Crowds(co
   to = PutBytes(to, message.size_text);
   if (has_rare) {
     to = PutBytes(to, message.shown_subject);
-    to = PutBytes(to, message.leaf_origin());
+    to = PutBytes(to, message.origin_and_trail());
     if (shared != nullptr) return;
   }
   if (message.picks == nullptr) {

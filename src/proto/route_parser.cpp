@@ -20,7 +20,7 @@ constexpr std::array<Verb<RouteOpKind>, 19> kRouteVerbs = {{
     {{"INFO", {71, 72, 73, 74}, false, false}, RouteOpKind::kInfo},
     {{"CONNECT", {10, 11, 12, 13, 14, 15, 16}, false, false}, RouteOpKind::kConnect},
     {{"-ERR", {4, 5, 6, 7}, true, false}, RouteOpKind::kErr},
-    {{"+OK", {1, 2, 3}, false, true}, RouteOpKind::kOk},
+    {{"+OK", {1, 2, 3}, false, false}, RouteOpKind::kOk},
     {{"LMSG", {55, 66, 67, 68}, true, false}, RouteOpKind::kLmsg},
     {{"LS+", {55, 56, 45}, true, false}, RouteOpKind::kLeafSub},
     {{"LS-", {55, 56, 63}, true, false}, RouteOpKind::kLeafUnsub},

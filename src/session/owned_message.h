@@ -15,11 +15,12 @@ class OwnedMessage {
   OwnedMessage(const delivery::Message& like, std::string_view headers, std::string_view body)
       : account_(like.account),
         is_private_(like.is_private),
+        trail_bytes_(like.trail_bytes),
         header_bytes_(static_cast<uint32_t>(headers.size())),
         subject_(like.subject),
         reply_(like.reply),
         shown_subject_(like.shown_subject),
-        leaf_origin_(like.leaf_origin()),
+        origin_and_trail_(like.origin_and_trail()),
         header_size_(headers.empty() ? "" : std::to_string(headers.size())),
         size_(std::to_string(headers.size() + body.size())) {
     line_.reserve(headers.size() + body.size() + 2);
@@ -30,7 +31,8 @@ class OwnedMessage {
   delivery::Message view() const {
     return {.account = account_,
             .is_private = is_private_,
-            .leaf_origin_bytes = static_cast<uint16_t>(leaf_origin_.size()),
+            .trail_bytes = trail_bytes_,
+            .leaf_origin_bytes = static_cast<uint16_t>(origin_and_trail_.size() - trail_bytes_),
             .subject = subject_,
             .shown_subject = shown_subject_,
             .reply = reply_,
@@ -38,17 +40,18 @@ class OwnedMessage {
             .size_text = size_,
             .header_bytes = header_bytes_,
             .payload = {line_.data(), line_.size() - 2},
-            .leaf_origin_data = leaf_origin_.data()};
+            .leaf_origin_data = origin_and_trail_.data()};
   }
 
  private:
   subject::AccountId account_;
   bool is_private_;
+  uint8_t trail_bytes_;
   uint32_t header_bytes_;
   std::string subject_;
   std::string reply_;
   std::string shown_subject_;
-  std::string leaf_origin_;
+  std::string origin_and_trail_;
   std::string header_size_;
   std::string size_;
   std::string line_;

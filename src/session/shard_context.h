@@ -39,12 +39,14 @@ struct ShardContext : delivery::ShardCore {
                   seed),
         settings(&shared_settings) {
     cluster_name = shared_settings.info.cluster;
+    server_id = shared_settings.info.server_id;
   }
 
   /// Switches to new settings, the core's options included, and returns the old ones.
   const ServerSettings& ExchangeSettings(const ServerSettings& next) {
     options = &next.options;
     cluster_name = next.info.cluster;
+    server_id = next.info.server_id;
     return *std::exchange(settings, &next);
   }
 

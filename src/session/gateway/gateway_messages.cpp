@@ -96,6 +96,8 @@ inline Source GatewaySession::SourceOf(Message& message, std::string_view& queue
   Source source = {.client = nullptr, .id = id(), .shard = core_.shard, .origin = Origin::kGateway};
   if (queues.empty()) return source;
   message.is_private = TakeMark(kPrivateMark, queues);
+  if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
+    SetTrail(message, trail, core_.received_trail);
   if (TakeMark(kForClientsOnly, queues))
     source.origin = source.origin.With(Origin::kIsForClientsOnly);
   return source;
@@ -104,6 +106,8 @@ inline Source GatewaySession::SourceOf(Message& message, std::string_view& queue
 // False: nobody has taken it.
 inline bool GatewaySession::Publish(const Message& run, std::optional<std::string_view> queues,
                                     const Source& source, subject::MatchCache::Memo& memo) {
+  if (context().delivery->leaves().HasCircled(run)) [[unlikely]]
+    return true;
   bool is_taken = true;
   const auto serve = [&](const Message& part) {
     const auto& match = context().cache.MatchAgain(part.account, part.subject, memo);

@@ -31,6 +31,8 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
   const base::BufferRef memory(input_.OperationMemory());
   Message message = MessageOf(op, role_.account, memory.get());
   message.set_leaf_origin(peer_.origin);
+  if (!traffic_.trail().empty()) [[unlikely]]
+    SetTrail(message, traffic_.trail(), context_.received_trail);
   queues_ = op.queues;
   Count(message);
   const bool is_listed = peer_.rules->Takes(op.subject);
@@ -155,6 +157,8 @@ void LeafPublisher::PublishRuns(Message message, uint64_t steps, subject::MatchC
 }
 
 void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo) {
+  if (context_.delivery->leaves().HasCircled(run)) [[unlikely]]
+    return;
   const auto serve = [&](const Message& part) {
     DeliverUntraced(part, context_.cache.MatchAgain(part.account, part.subject, memo));
   };

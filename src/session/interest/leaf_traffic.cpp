@@ -264,8 +264,11 @@ void LeafTraffic::Export(handover::Writer& out) const {
   out.Flag(pongs_owed_ != 0);
   leaf::InterestTable::Export(*this, out);
   wanted_->Export(out);
-  const handover::Writer::Group replies(out);
-  for (const leaf::GatewayReplies::Reply& reply : replies_.all()) out.Text(reply.prefixed);
+  {
+    const handover::Writer::Group replies(out);
+    for (const leaf::GatewayReplies::Reply& reply : replies_.all()) out.Text(reply.prefixed);
+  }
+  out.Text(trail_);
 }
 
 void LeafTraffic::Import(handover::Reader& in) {
@@ -282,6 +285,7 @@ void LeafTraffic::Import(handover::Reader& in) {
     const std::string_view prefixed = replies.Text();
     if (subject::HasGatewayPrefix(prefixed)) AwaitResponse(prefixed);
   }
+  OnTrail(fields.Text());
 }
 
 }  // namespace martlet::session

@@ -11,6 +11,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "delivery/import_trail.h"
 #include "delivery/leaf_output.h"
 #include "leaf/gateway_replies.h"
 #include "leaf/interest_table.h"
@@ -47,6 +48,9 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   Fault OnInterest(const proto::RouteOp& op);
   /// LMSG or HMSG, and the run behind it. The caller pauses if the outbox has deferred records.
   Fault OnMessage(const proto::RouteOp& op, Intake<proto::RouteParser>& input);
+  /// The argument of a +OK, which holds for the messages up to the next one.
+  void OnTrail(std::string_view text) { trail_ = delivery::IsTrail(text) ? text : ""; }
+  std::string_view trail() const { return trail_; }
   /// Before a request with this reply subject is delivered; see leaf::GatewayReplies.
   void AwaitResponse(std::string_view prefixed);
   /// Sends the PONG, behind all interest.
@@ -87,6 +91,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   leaf::GatewayReplies replies_;
   // The interest in those, for each prefix.
   std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;
+  std::string trail_;
   bool knows_all_ = false;
   uint32_t pongs_owed_ = 0;
   base::Timer replies_timer_ = base::Timer::Bind<&LeafTraffic::EndGatewayReplies>(this);

@@ -147,6 +147,7 @@ void LeafInput::Execute(const proto::RouteOp& op) {
     case Kind::kErr:
       return link_.OnControl(op);
     case Kind::kOk:
+      if (traffic != nullptr) traffic->OnTrail(op.argument);
       return;
     default:
       return CloseForOperation(link_, op);

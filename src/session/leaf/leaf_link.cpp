@@ -21,6 +21,22 @@ using base::LogLevel;
 
 static_assert(leaf::kNameBytesMax <= delivery::kLeafOriginBytesMax);
 
+namespace {
+
+// The peer knows by the cluster's name which of its links lead to the same place, and hears the
+// name only in the handshake. A leaf node needs that of its hub only where imports can return a
+// message.
+bool PeerNeedsClusterName(const LeafLink& link) {
+  if (!link.is_up() || link.solicitation() != nullptr || link.traffic()->role().is_spoke)
+    return true;
+  const accounts::Version* const account =
+      link.client().context().versions.Find(link.client().account());
+  return account != nullptr &&
+         !(account->options().imports.empty() && account->options().exports.empty());
+}
+
+}  // namespace
+
 LeafLink::LeafLink(ClientSession& client)
     : client_(client), output_(client), handshake_(MakeAcceptedHandshake(*this)) {}
 
@@ -246,6 +262,11 @@ void LeafLink::ApplyLevel() {
 
 void LeafLink::OnSettings(const ServerSettings& before) {
   if (client_.closing()) return;
+  if (before.options.cluster.port != 0 && before.info.cluster != client_.context().cluster_name &&
+      PeerNeedsClusterName(*this)) {
+    client_.Log(LogLevel::kInfo, "The name of the cluster has changed; reconnecting");
+    return client_.Close(CloseReason::kClusterNameConflict);
+  }
   if (!ConfigureCompression()) {
     client_.Log(LogLevel::kInfo, "Compression has been turned on or off; reconnecting");
     return client_.Close(CloseReason::kClientClosed);

@@ -194,13 +194,15 @@ void RouteSession::OnMessage(const RouteOp& op) {
   if (!account || !registered_) return;  // nobody here has it
   const base::BufferRef memory(input_.OperationMemory());
   Message message = MessageOf(op, *account, memory.get());
+  if (!op.origin.empty()) [[unlikely]]
+    message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
   std::string_view queues = op.queues;
   if (!queues.empty()) {
     message.is_private = TakeMark(kPrivateMark, queues);
     message.is_in_transfer = TakeLastMark(delivery::kTransferMark, queues);
+    if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
+      SetTrail(message, trail, context().received_trail);
   }
-  if (!op.origin.empty()) [[unlikely]]
-    message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
   subject::MatchCache::Memo memo;
   const auto count = [&](const Message& all) {
     ShardCore::RouteTraffic& of_account = context().RouteTrafficOf(all.account);
