@@ -128,6 +128,9 @@ ClientParser::Step ClientParser::ParseOne(std::string_view in, const ParserLimit
   uint32_t size_bytes = 0;
   const Step parsed =
       kind == OpKind::kPub ? ParsePub(limits, op, size_bytes) : ParseHpub(limits, op, size_bytes);
+  // For a trace of the refusal, which must not itself be a way around the limit.
+  if (error_.error == ParseError::kPayloadSize && limits.AllowPayload(op.header_bytes))
+    op.payload = in.substr(line.end, op.header_bytes);
   return parsed == Step::kDone ? TakePayload(in, size_bytes, line, op, consumed, need) : parsed;
 }
 

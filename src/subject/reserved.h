@@ -31,10 +31,22 @@ constexpr bool IsStreamApi(std::string_view subject) {
   return subject == ".API" || subject.starts_with(".API.");
 }
 
+/// Under these prefixes, the present one and that of old nats-servers, gateways return responses.
+/// What follows them is published without a check of permissions.
+constexpr bool IsGatewayReply(std::string_view subject) {
+  return (subject.size() > 5 && subject.starts_with("_GR_.")) ||
+         (subject.size() > 4 && subject.starts_with("$GR."));
+}
+
+/// Whether no client may publish on this subject, whatever its permissions.
+constexpr bool IsForServersOnly(std::string_view subject) {
+  return IsGatewayReply(subject) || subject.starts_with("$NRG.");
+}
+
 /// Whether clients are refused this reply subject.
 constexpr bool IsReservedReply(std::string_view reply) {
   return reply.starts_with("_R_.") || (reply.size() > 4 && reply.starts_with("$JS.")) ||
-         (reply.size() > 5 && reply.starts_with("_GR_."));
+         IsGatewayReply(reply);
 }
 
 /// A gateway of nats-server puts `_GR_.<cluster>.<server>.` in front of a reply subject that other
@@ -71,7 +83,7 @@ constexpr bool IsReservedDestination(std::string_view subject) {
   if (!subject.starts_with('$')) return IsReservedReply(subject);
   const std::string_view root = subject.substr(0, subject.find('.', subject.find('.') + 1));
   return root == "$JS.ACK" || root == "$JS.FC" || root == "$JS.SNAPSHOT" || root == "$JS.EVENT" ||
-         root == "$SYS.REQ" || subject.starts_with("$NRG.") || IsStreamApi(subject);
+         root == "$SYS.REQ" || IsForServersOnly(subject) || IsStreamApi(subject);
 }
 
 /// Whether the server may send the message at all.

@@ -123,13 +123,18 @@ bool ClientPublisher::TraceForAccount(const Message& message, std::string_view u
   const AccountOptions& account = context_.versions.Find(message.account)->options();
   const std::string_view block = message.payload.substr(0, message.header_bytes);
   if (account.trace_destination.empty() ||
-      !proto::FindHeader(block, proto::kTraceDestHeader).empty() || !HasSampledTraceParent(block) ||
-      !client_.HasPublishPermission(account.trace_destination)) {
+      !proto::FindHeader(block, proto::kTraceDestHeader).empty() || !HasSampledTraceParent(block)) {
     return false;
   }
   // The header tells other servers what was decided here.
-  if (account.trace_sampling <= 0 || context_.random.Below(100) < account.trace_sampling) {
-    PublishTraced(WithOwnHeader(message, proto::kTraceDestHeader, account.trace_destination).view(),
+  if (client_.HasPublishPermission(account.trace_destination) &&
+      !subject::IsForServersOnly(account.trace_destination) &&
+      (account.trace_sampling <= 0 || context_.random.Below(100) < account.trace_sampling)) {
+    std::string headers =
+        proto::WithHeader(block, proto::kTraceDestHeader, account.trace_destination);
+    // That header counts only beside the publisher's own destination, which others cannot tell.
+    if (proto::IsProbe(headers)) headers = proto::WithHeader(headers, "Nats-Trace-Only", "false");
+    PublishTraced(OwnedMessage(message, headers, message.payload.substr(block.size())).view(),
                   {.destination = account.trace_destination}, unmapped);
     return true;
   }
@@ -157,7 +162,8 @@ void ClientPublisher::Deliver(const Message& message, const subject::MatchResult
 // The servers publish there on the client's behalf.
 bool ClientPublisher::MayTraceTo(std::string_view destination) {
   if (!subject::IsValidLiteral(destination)) return true;  // no server will
-  if (client_.HasPublishPermission(destination)) return true;
+  if (!subject::IsForServersOnly(destination) && client_.HasPublishPermission(destination))
+    return true;
   Refuse("Publish to ", "Subject ", destination);
   return false;
 }
@@ -170,8 +176,10 @@ void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRe
   const bool permitted = MayPublish(message.subject);
   if (Admit(message, permitted)) {
     if (!is_for_server || !AnswerRequest(message)) DeliverTraced(message, request, unmapped);
-  } else if (!permitted && context_.tracer != nullptr && context_.tracer->Takes(request)) {
-    const std::string error = "Permissions Violation for Publish to " + GoQuote(message.subject);
+  } else if (context_.tracer != nullptr && context_.tracer->Takes(message, request)) {
+    const std::string error =
+        "Permissions Violation for Publish " +
+        (permitted ? "with Reply of " + GoQuote(message.reply) : "to " + GoQuote(message.subject));
     context_.tracer->Trace(message, request,
                            {.from = {false, client_.id(), client_.identity().words().name},
                             .error = error,
@@ -179,10 +187,28 @@ void ClientPublisher::PublishTraced(const Message& message, const proto::TraceRe
   }
 }
 
+void ClientPublisher::TraceOversized(const proto::Op& op) {
+  const std::optional<proto::TraceRequest> request = proto::ReadTraceRequest(op.payload);
+  if (!request || context_.tracer == nullptr || !MayTraceTo(request->destination)) return;
+  const OwnedMessage headers({.account = client_.account(), .subject = op.subject}, op.payload, {});
+  if (!context_.tracer->Takes(headers.view(), *request)) return;
+  context_.tracer->Trace(
+      headers.view(), *request,
+      {.from = {false, client_.id(), client_.identity().words().name},
+       .error = "maximum payload exceeded",
+       .announced_bytes = static_cast<uint64_t>(input_.parser().error().announced_bytes)});
+}
+
 void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRequest& request,
                                     std::string_view unmapped) {
+  if (const std::string_view origin = TraceOriginOf(message); !origin.empty()) {
+    constexpr size_t kLoggedBytesMax = 256;
+    client_.Log(LogLevel::kError, "Message tracing disabled because of header " +
+                                      GoQuote(kTraceOriginHeader) +
+                                      " with value=" + GoQuote(origin.substr(0, kLoggedBytesMax)));
+  }
   bool is_taken = false;
-  if (context_.tracer != nullptr && context_.tracer->Takes(request)) {
+  if (context_.tracer != nullptr && context_.tracer->Takes(message, request)) {
     is_taken = context_.tracer->Trace(
         message, request,
         {.from = {false, client_.id(), client_.identity().words().name}, .unmapped = unmapped});
@@ -362,8 +388,8 @@ void ClientPublisher::PublishAhead() {
 }
 
 bool ClientPublisher::MayPublish(std::string_view subject) {
-  const bool reserved = (subject.front() == '_' || subject.front() == '$') &&
-                        (subject::HasGatewayPrefix(subject) || subject.starts_with("$NRG."));
+  const bool reserved =
+      (subject.front() == '_' || subject.front() == '$') && subject::IsForServersOnly(subject);
   return !reserved && client_.MayPublish(subject);
 }
 

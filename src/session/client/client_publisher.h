@@ -28,6 +28,9 @@ class ClientPublisher {
         match_steps_max_(context_.cache.stats().steps + client.share_steps()) {}
 
   void Publish(const proto::Op& op);
+  /// For a message that the parser has refused for its size. The payload of `op` is what has
+  /// arrived of its headers.
+  [[gnu::cold]] void TraceOversized(const proto::Op& op);
 
  private:
   [[gnu::noinline]] void PublishInspected(Message message, const accounts::Routing& routing);

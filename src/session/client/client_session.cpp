@@ -253,6 +253,8 @@ void ClientSession::Process() {
       case proto::ClientParser::Result::kNeedMore:
         return;
       case proto::ClientParser::Result::kError:
+        if (input_.parser().error().error == proto::ParseError::kPayloadSize)
+          ClientPublisher(*this, input_).TraceOversized(op);
         CloseForParseError(*this, input_.parser().error());
         return;
     }

@@ -121,7 +121,7 @@ inline bool GatewaySession::Publish(const Message& run, std::optional<std::strin
     const bool has_hop =
         !proto::FindHeader(one.payload.substr(0, one.header_bytes), proto::kTraceHopHeader).empty();
     if (tracer != nullptr && role_.traces && has_hop && one.shown_subject.empty() &&
-        !IsForClientsOnly(source.origin) && tracer->Takes(request)) {
+        !IsForClientsOnly(source.origin) && tracer->Takes(one, request)) {
       tracer->Trace(
           one, request,
           {.from = {.id = id(), .name = role_.peer_name, .is_gateway = true}, .queues = queues});

@@ -5,6 +5,7 @@
 #include "base/go_text.h"
 #include "delivery/delivery.h"
 #include "delivery/protocol_trace.h"
+#include "delivery/route_exports.h"
 #include "proto/connect_info.h"
 #include "session/gateway/gateway_context.h"
 #include "session/route/route_session.h"
@@ -272,8 +273,15 @@ void RouteSession::OnTraced(const Message& message, const proto::TraceRequest& r
   const bool is_second_hand = !message.shown_subject.empty() ||
                               queues.starts_with(kForClientsOnly) ||
                               queues.starts_with(kPassedOnMark);
-  if (tracer != nullptr && peer_traces_ && !hop.empty() && !is_second_hand &&
-      tracer->Takes(request)) {
+  const bool is_wanted = tracer != nullptr && peer_traces_ && !hop.empty() && !is_second_hand &&
+                         tracer->Takes(message, request);
+  // The event would be a message from that peer on a subject that this server does not import.
+  if (is_wanted && delivery::IsDeniedBy(context().options->cluster.import, request.destination)) {
+    Log(LogLevel::kError, "Publish Violation - Subject " + GoQuote(request.destination));
+    if (request.is_probe) return;
+    context().delivery->PublishRouted(Untraced(message).view(), queues, id_,
+                                      context().cache.Match(message.account, message.subject));
+  } else if (is_wanted) {
     tracer->Trace(message, request, {.from = {true, id_, peer_name_}, .queues = queues});
   } else if (!request.is_probe) {
     context().delivery->PublishRouted(message, queues, id_,

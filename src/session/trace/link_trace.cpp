@@ -9,9 +9,10 @@
 namespace martlet::session {
 namespace {
 
-bool MayTraceOnLink(const ClientSession& link, const proto::TraceRequest& request) {
+bool MayTraceOnLink(const ClientSession& link, const Message& message,
+                    const proto::TraceRequest& request) {
   const Tracer* const tracer = link.context().tracer;
-  if (tracer == nullptr || !tracer->Takes(request)) return false;
+  if (tracer == nullptr || !tracer->Takes(message, request)) return false;
   if (link.leaf()->traffic()->rules().Takes(request.destination)) return true;
   link.Log(base::LogLevel::kError,
            "Publish Violation - Subject " + base::GoQuote(request.destination));
@@ -26,7 +27,7 @@ void TraceFromLink(const Message& message, const proto::TraceRequest& request,
   const ClientSession& link = AsClient(*source.client);
   ShardContext& context = link.context();
   // What a consumer sends was traced when it was published, if at all.
-  if (message.shown_subject.empty() && MayTraceOnLink(link, request)) {
+  if (message.shown_subject.empty() && MayTraceOnLink(link, message, request)) {
     context.tracer->Trace(
         message, request,
         {.from = {.id = link.id(), .name = link.leaf()->peer_name(), .is_link = true},

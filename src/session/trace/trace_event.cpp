@@ -102,8 +102,8 @@ void TraceSteps::Append(const TraceSteps& more) {
   text_.append(more.text_, 0, end);
 }
 
-std::string TraceEvent(std::string_view server, const delivery::Message& message, uint64_t hops,
-                       const TraceSteps& steps) {
+std::string TraceEvent(std::string_view server, const delivery::Message& message,
+                       uint64_t message_bytes, uint64_t hops, const TraceSteps& steps) {
   std::multimap<std::string_view, std::string_view> headers;
   proto::ForEachHeader(
       message.payload.substr(0, message.header_bytes),
@@ -124,7 +124,7 @@ std::string TraceEvent(std::string_view server, const delivery::Message& message
     json.EndArray();
   }
   json.EndObject();
-  json.Member("msgsize", message.payload.size());
+  json.Member("msgsize", message_bytes);
   json.EndObject();
   json.OptionalMember("hops", hops);
   json.Key("events");

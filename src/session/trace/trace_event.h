@@ -54,7 +54,7 @@ class TraceSteps {
 };
 
 /// `server` is a JSON object. REQUIRES: the steps begin with the ingress.
-std::string TraceEvent(std::string_view server, const delivery::Message& message, uint64_t hops,
-                       const TraceSteps& steps);
+std::string TraceEvent(std::string_view server, const delivery::Message& message,
+                       uint64_t message_bytes, uint64_t hops, const TraceSteps& steps);
 
 }  // namespace martlet::session

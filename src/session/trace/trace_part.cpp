@@ -68,14 +68,16 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
       if (filter->active_since(context_.shard) > source_.as_of) continue;
       for (subject::Subscriber* subscriber : filter->local(context_.shard)) {
         Subscription& subscription = AsSubscription(subscriber);
-        subscription.is_shadow() ? VisitShadow(subscription) : Visit(subscription, message_);
+        subscription.is_shadow() ? VisitShadow(subscription)
+                                 : Visit(subscription, message_, filter->text());
       }
     }
   }
 
-  void Visit(Subscription& subscription, const Message& message) {
+  // `filter` is what has matched, in the terms of the exporter if there is one.
+  void Visit(Subscription& subscription, const Message& message, std::string_view filter) {
     if (subscription.client().is_service()) return VisitService(subscription, message);
-    NoteClient(subscription, WhyNotTaken(subscription, message, source_));
+    NoteClient(subscription, filter, WhyNotTaken(subscription, message, source_));
     if (delivers_) context_.delivery->local().DeliverTo(subscription, message, source_);
   }
 
@@ -85,7 +87,8 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
     std::string buffer;
     const Subscription::Shadow& shadow = subscription.shadow();
     const Message imported = NoteExport(shadow, buffer);
-    if (shadow.link->terms().allow_trace) return Visit(*shadow.owner, imported);
+    if (shadow.link->terms().allow_trace)
+      return Visit(*shadow.owner, imported, subscription.filter->text());
     is_taken_ = true;
     if (!delivers_) return;
     context_.delivery->local().DeliverTo(*shadow.owner, Untraced(imported).view(), source_);
@@ -120,23 +123,25 @@ class PartRun : public std::enable_shared_from_this<PartRun> {
                   : queues.AnyTaker(*group, message_, source_);
     if (member == nullptr) return false;
     is_taken_ = true;
+    const std::string_view filter = member->filter->text();
     if (member->is_shadow()) {
       std::string buffer;
       NoteExport(member->shadow(), buffer);
       if (!member->shadow().link->terms().allow_trace) return true;
       member = member->shadow().owner;
     }
-    if (!member->client().is_service()) NoteClient(*member, {});
+    if (!member->client().is_service()) NoteClient(*member, filter, {});
     return true;
   }
 
-  void NoteClient(const Subscription& subscription, std::string_view error) {
+  void NoteClient(const Subscription& subscription, std::string_view filter,
+                  std::string_view error) {
     is_taken_ |= error.empty();
     context_.operation_steps += ShardContext::kLogSteps;
     const ClientSession& client = AsClient(subscription.client());
     part_->steps.AddEgress({.to = {false, client.id(), client.identity().words().name},
                             .account = OtherAccount(subscription.filter->account()),
-                            .subscription = subscription.filter->text(),
+                            .subscription = filter,
                             .queue = subscription.filter->queue(),
                             .error = error});
   }

@@ -10,11 +10,12 @@
 
 namespace martlet::session {
 
-bool Tracer::Takes(const proto::TraceRequest& request) const {
+bool Tracer::Takes(const Message& message, const proto::TraceRequest& request) const {
   constexpr size_t kDestinationBytesMax = 512;  // the control line must fit into any route
   const std::string_view to = request.destination;
   return bytes_ < kBytesMax && to.size() <= kDestinationBytesMax && subject::IsValidLiteral(to) &&
-         subject::MaySend(subject::Purpose::kResponse, to);
+         subject::MaySend(subject::Purpose::kResponse, to) && !subject::IsForServersOnly(to) &&
+         TraceOriginOf(message).empty();
 }
 
 bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
@@ -36,6 +37,8 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
                     request.is_probe,
                     number});
   pending.destination = request.destination;
+  pending.message_bytes =
+      ingress.announced_bytes != 0 ? ingress.announced_bytes : message.payload.size();
   bytes_ += pending.bytes = kBytesOfTrace + message.subject.size() + message.payload.size();
   pending.steps.AddIngress(ingress.from, context_.accounts[message.account].name,
                            ingress.unmapped.empty() ? message.subject : ingress.unmapped,
@@ -46,9 +49,10 @@ bool Tracer::Trace(const Message& message, const proto::TraceRequest& request,
   return is_taken;
 }
 
-// Within one account, and then through its service imports.
+// Through the service imports first, as the reference numbers the hops; then within the account.
 bool Tracer::Spread(const Message& message, Source source, std::optional<std::string_view> queues,
                     Pending& pending) {
+  bool is_taken = source.rules().follows_imports && FollowImports(message, source, pending);
   const subject::MatchResult& match = context_.cache.Match(message.account, message.subject);
   source.as_of = match.as_of;
   const auto traced = std::make_shared<const TracedMessage>(
@@ -63,11 +67,10 @@ bool Tracer::Spread(const Message& message, Source source, std::optional<std::st
   TraceParts parts = DivideTrace(match, queues, traced, context_, pending.hops);
   pending.awaited += parts.size();
   auto own = parts.extract(context_.shard);
-  bool is_taken = !parts.empty();
+  is_taken |= !parts.empty();
   for (auto& [shard, part] : parts)
     context_.outbox.SendPlain(shard, TraceRecord{.part = part.release()});
   if (!own.empty()) is_taken |= Perform(std::move(own.mapped()));
-  if (source.rules().follows_imports) is_taken |= FollowImports(message, source, pending);
   return is_taken;
 }
 
@@ -143,8 +146,9 @@ void Tracer::OnAnswered(uint64_t number) {
   proto::WriteEventSource(context_.settings->options, context_.settings->info,
                           context_.next_event_sequence++, base::UnixNanoseconds(), json);
   const Message traced = pending.traced->message.view();
-  const OwnedMessage event({.account = traced.account, .subject = pending.destination}, {},
-                           TraceEvent(server, traced, pending.hops, pending.steps));
+  const OwnedMessage event(
+      {.account = traced.account, .subject = pending.destination}, {},
+      TraceEvent(server, traced, pending.message_bytes, pending.hops, pending.steps));
   context_.delivery->Respond(event.view(), /*trusted=*/true);
 }
 

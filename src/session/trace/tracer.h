@@ -13,6 +13,13 @@
 
 namespace martlet::session {
 
+/// With it, an older nats-server publishes the events in the account that it names. So a message
+/// that has it is not traced.
+inline constexpr std::string_view kTraceOriginHeader = "Nats-Trace-Origin-Account";
+inline std::string_view TraceOriginOf(const Message& message) {
+  return proto::FindHeader(message.payload.substr(0, message.header_bytes), kTraceOriginHeader);
+}
+
 /// Delivers a traced message apart from all others, so that those pay nothing for tracing.
 ///
 /// The shard that has read it makes the choices and sends a TracePart to each shard that has a
@@ -33,9 +40,10 @@ class Tracer {
     std::string_view error = {};                  // why the message goes no further; empty: it does
     std::string_view unmapped = {};  // the subject as published; empty: no mapping has applied
     bool is_from_hub = false;        // of a link
+    uint64_t announced_bytes = 0;    // of a message that was too large to be read
   };
   /// Whether Trace() would take it. If not, the caller treats it as any other, or drops a probe.
-  bool Takes(const proto::TraceRequest& request) const;
+  bool Takes(const Message& message, const proto::TraceRequest& request) const;
   /// Returns whether the message has a receiver. REQUIRES: Takes(), and the publisher may send to
   /// the destination.
   bool Trace(const Message& message, const proto::TraceRequest& request, const Ingress& ingress);
@@ -46,6 +54,7 @@ class Tracer {
     std::shared_ptr<const TracedMessage> traced;
     std::string destination;
     size_t bytes = 0;
+    uint64_t message_bytes = 0;
     uint64_t hops = 0;
     size_t awaited = 1;  // Trace() itself, and the parts
     TraceSteps steps;
