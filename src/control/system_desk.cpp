@@ -96,6 +96,10 @@ void SystemDesk::OnRequest(const session::SystemRequestRecord& record) {
   Request request(record.request);
   if (is_closed_) return;
   if (request->tells_of_newcomer) return OnNewcomer();
+  if (request->only_encodes) {
+    std::string body = std::move(request->body);
+    return Answer(std::move(request), std::move(body));
+  }
   if (!request->is_of_account()) return Perform(std::move(request));
   of_accounts_.push_back(std::move(request));
   if (!of_accounts_timer_.armed()) PerformOfAccounts();
@@ -226,6 +230,8 @@ void SystemDesk::OnReloadBegins() { reloads_running_ = std::exchange(reloads_wai
 
 void SystemDesk::OnReloadEnds(const absl::Status& result) {
   StartTimers();  // it may have added the users of the system account
+  // The event has the tags, the metadata and the limits of the server.
+  if (result.ok() && statsz_timer_.armed()) timers_.Arm(statsz_timer_, 1);
   if (reloads_running_.empty()) return;
   const monitor::ServerSnapshot server = inquiries_.Look();
   const http::Response response = result.ok()

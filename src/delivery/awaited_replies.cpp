@@ -165,23 +165,26 @@ void AwaitedReplies::Export(handover::Writer& out) {
   }
   const handover::Writer::Group group(out);
   out.Text(prefix_);
-  const handover::Writer::Group entries(out);
-  for (const subject::AccountId importer : table_.Importers()) {
-    for (const Entry* const entry : table_.Of(importer)) {
-      const handover::Writer::Group one(out);
-      out.Number(entry->inbox == nullptr ? 0 : clients[entry]);
-      out.Text(entry->id_text());
-      out.Number(importer);
-      out.Text(entry->reply);
-      out.Text(entry->link->local());
-      out.Number(entry->link->exporter());
-      out.Text(entry->link->remote());
-      out.Text(entry->inbox == nullptr ? std::string_view() : entry->inbox->filter->text());
-      for (const bool flag : {entry->many_responses, entry->is_reversed, entry->for_clients_only})
-        out.Flag(flag);
-      out.Number(entry->deadline_ns);
+  {
+    const handover::Writer::Group entries(out);
+    for (const subject::AccountId importer : table_.Importers()) {
+      for (const Entry* const entry : table_.Of(importer)) {
+        const handover::Writer::Group one(out);
+        out.Number(entry->inbox == nullptr ? 0 : clients[entry]);
+        out.Text(entry->id_text());
+        out.Number(importer);
+        out.Text(entry->reply);
+        out.Text(entry->link->local());
+        out.Number(entry->link->exporter());
+        out.Text(entry->link->remote());
+        out.Text(entry->inbox == nullptr ? std::string_view() : entry->inbox->filter->text());
+        for (const bool flag : {entry->many_responses, entry->is_reversed, entry->for_clients_only})
+          out.Flag(flag);
+        out.Number(entry->deadline_ns);
+      }
     }
   }
+  if (core_.import_host != nullptr) core_.import_host->ExportTracking(out);
 }
 
 void AwaitedReplies::Import(handover::Reader& in) {
@@ -205,6 +208,9 @@ void AwaitedReplies::Import(handover::Reader& in) {
     const auto client = core_.clients.find(id);
     Tie(*entry, client == core_.clients.end() ? nullptr : client->second);
   }
+  if (core_.import_host != nullptr && fields.more())
+    fields.IsolateNext(
+        [&](handover::Reader& tracking) { core_.import_host->ImportTracking(tracking); });
 }
 
 // Null: it is invalid, or its import has expired meanwhile.

@@ -8,6 +8,7 @@
 #include "accounts/link.h"
 #include "delivery/message.h"
 #include "delivery/subscription.h"
+#include "handover/fields.h"
 
 namespace martlet::delivery {
 
@@ -41,6 +42,9 @@ class ImportHost {
   // The same, on the shard of the responder.
   virtual void OnTrackedRequest(std::string_view reply) = 0;
   virtual void OnTrackedResponse(const Message& response, const Recipient& responder) = 0;
+  // The measurements of both kinds that are under way, for an upgrade in place.
+  virtual void ExportTracking(handover::Writer& out) const = 0;
+  virtual void ImportTracking(handover::Reader& in) = 0;
 
  protected:
   ~ImportHost() = default;

@@ -71,6 +71,8 @@ class Imports final : public delivery::ImportHost {
   void OnTrackedResponse(const Message& response, const delivery::Recipient& responder) override {
     latency_.OnResponse(response, responder);
   }
+  void ExportTracking(handover::Writer& out) const override { latency_.Export(out); }
+  void ImportTracking(handover::Reader& in) override { latency_.Import(in); }
   void UpdateShadows(AccountId account, const accounts::Routing* routing);
 
   ShardContext& context_;

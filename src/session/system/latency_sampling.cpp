@@ -4,6 +4,7 @@
 #include <charconv>
 #include <initializer_list>
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 
 #include "json/writer.h"
@@ -37,6 +38,17 @@ bool HasSampledFlag(std::string_view value, char separator) {
          (flags & 1U) != 0;
 }
 
+// Go's http.Header finds a name only in this spelling.
+std::string CanonicalHeaderName(std::string_view name) {
+  std::string canonical;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool begins_word = canonical.empty() || canonical.back() == '-';
+    canonical += begins_word ? absl::ascii_toupper(byte) : absl::ascii_tolower(byte);
+  }
+  return canonical;
+}
+
 std::string CopyHeaders(std::string_view block, std::initializer_list<std::string_view> names) {
   std::string text;
   json::Writer json(text);
@@ -44,7 +56,7 @@ std::string CopyHeaders(std::string_view block, std::initializer_list<std::strin
   proto::ForEachHeader(block, [&](std::string_view name, std::string_view value) {
     if (std::ranges::none_of(names, [&](std::string_view one) { return HeaderIs(name, one); }))
       return;
-    json.Key(name);
+    json.Key(CanonicalHeaderName(name));
     json.BeginArray();
     json.Value(value);
     json.EndArray();

@@ -12,6 +12,7 @@
 #include "session/system/latency_sampling.h"
 #include "session/system/system_events.h"
 #include "subject/reserved.h"
+#include "subject/subject.h"
 
 namespace martlet::session {
 namespace {
@@ -49,6 +50,13 @@ int64_t DurationOf(const json::Value& value) {
   return std::clamp<int64_t>(value.AsInt().value_or(0), 0, INT64_MAX / 4);
 }
 
+std::string ImportLatencySubject(handover::Reader& in) {
+  const std::string_view text = in.Text();
+  if (!subject::IsValidLiteral(text) || !handover::IsWord(text))
+    in.Fail("a latency measurement has an invalid subject");
+  return std::string(text);
+}
+
 }  // namespace
 
 ServiceLatency::ServiceLatency(ShardContext& context)
@@ -62,7 +70,12 @@ void ServiceLatency::Prepare(const accounts::Routing& routing) {
   };
   if (is_subscribed_ || system.empty() || std::ranges::none_of(routing.services, tracks)) return;
   is_subscribed_ = true;
-  Subscribe(context_.accounts.NumberOf(system), std::string(kPartSubject) + name_);
+  SubscribeToParts();
+}
+
+void ServiceLatency::SubscribeToParts() {
+  Subscribe(context_.accounts.NumberOf(context_.options->system_account),
+            std::string(kPartSubject) + name_);
 }
 
 void ServiceLatency::Close() {
@@ -222,6 +235,80 @@ void ServiceLatency::Work() {
     for (const Event& event : std::exchange(events_, {}))
       Publish(event.account, event.subject, {}, {}, event.body);
   }
+}
+
+void ServiceLatency::Export(handover::Writer& out) const {
+  const handover::Writer::Group group(out);
+  out.Text(name_);
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& [reply, request] : requests_) {
+      const handover::Writer::Group one(out);
+      out.Number(request.exporter);
+      for (const std::string* text :
+           {&reply, &request.subject, &request.requestor, &request.headers, &request.responder})
+        out.Text(*text);
+      for (const int64_t duration : {request.requestor_rtt, request.responder_rtt, request.service})
+        out.Signed(duration);
+      for (const uint64_t time : {request.start_ns, request.answered_ns, request.deadline_ns})
+        out.Number(time);
+    }
+  }
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& [reply, time] : delivered_) {
+      const handover::Writer::Group one(out);
+      out.Text(reply);
+      out.Number(time);
+    }
+  }
+  const handover::Writer::Group all(out);
+  for (const Event& event : events_) {
+    const handover::Writer::Group one(out);
+    out.Number(event.account);
+    out.Text(event.subject);
+    out.Text(event.body);
+  }
+}
+
+void ServiceLatency::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  // Responders find this shard by the name in the reply subjects that they hold.
+  std::string name = ImportLatencySubject(fields);
+  if (!fields.ok()) return;
+  name_ = std::move(name);
+  suffix_ = "." + name_ + ".T";
+  UnsubscribeAll();
+  if (is_subscribed_) SubscribeToParts();
+  for (handover::Reader all = fields.Group(); all.more();)
+    all.Group().Isolate([&](handover::Reader& one) { ImportRequest(one); });
+  for (handover::Reader all = fields.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    const std::string_view reply = one.Text();
+    delivered_.emplace(reply, std::min(one.Number(), context_.now_ns));
+  }
+  for (handover::Reader all = fields.Group(); all.more();) {
+    handover::Reader one = all.Group();
+    Event event = {context_.accounts.Read(one), ImportLatencySubject(one), std::string(one.Text())};
+    if (one.ok()) events_.push_back(std::move(event));
+  }
+  if (!events_.empty()) WantWork();
+  if (!requests_.empty() || !delivered_.empty()) context_.timers.Arm(timer_, kLatencyCheckMs);
+}
+
+void ServiceLatency::ImportRequest(handover::Reader& in) {
+  Request request;
+  request.exporter = context_.accounts.Read(in);
+  const std::string_view reply = in.Text();
+  request.subject = ImportLatencySubject(in);
+  for (std::string* text : {&request.requestor, &request.headers, &request.responder})
+    *text = in.Text();
+  for (int64_t* duration : {&request.requestor_rtt, &request.responder_rtt, &request.service})
+    *duration = std::clamp<int64_t>(in.Signed(), -1, INT64_MAX / 4);
+  for (uint64_t* time : {&request.start_ns, &request.answered_ns})
+    *time = std::min(in.Number(), context_.now_ns);
+  request.deadline_ns = in.Number();
+  if (in.ok()) requests_.emplace(reply, std::move(request));
 }
 
 }  // namespace martlet::session

@@ -40,6 +40,8 @@ class ServiceLatency final : public Service {
   void End(std::string_view reply, Outcome outcome);
   void OnRequest(std::string_view reply);
   void OnResponse(const Message& response, const delivery::Recipient& responder);
+  void Export(handover::Writer& out) const;
+  void Import(handover::Reader& in);
 
   void OnMessage(const Subscription& subscription, const Message& message,
                  const Source& source) override;
@@ -67,9 +69,11 @@ class ServiceLatency final : public Service {
 
   void Report(const Request& request, int status);
   void OnTimer();
+  void SubscribeToParts();
+  void ImportRequest(handover::Reader& in);
 
-  const std::string name_;
-  const std::string suffix_;
+  std::string name_;
+  std::string suffix_;
   bool is_subscribed_ = false;
   std::map<std::string, Request, std::less<>> requests_;    // by reply subject
   std::map<std::string, uint64_t, std::less<>> delivered_;  // when responders got requests

@@ -106,6 +106,7 @@ std::string OfAccount(const ClientSession& client, std::string_view what) {
 }
 
 void TellClientsChanged(ClientSession& client) {
+  if (client.account() == subject::kGlobalAccount) return;
   ShardContext& context = client.context();
   Account& account = context.accounts[client.account()];
   if (account.clients_changed.load()) return;
@@ -161,13 +162,11 @@ void TellConnect(ClientSession& client) {
     TellOfNewcomer(context);
     context.on_system_link();
   }
-  if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "CONNECT"), {});
   TellClientsChanged(client);
 }
 
 void TellDisconnect(ClientSession& client, std::string_view reason) {
-  if (client.account() == subject::kGlobalAccount) return;
   Tell(client, OfAccount(client, "DISCONNECT"), reason);
   TellClientsChanged(client);
 }

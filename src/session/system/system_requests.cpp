@@ -4,11 +4,13 @@
 #include <charconv>
 #include <utility>
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/escaping.h>
 
 #include "auth/nkey.h"
 #include "base/ascii.h"
 #include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
 #include "delivery/request_info.h"
 #include "json/writer.h"
 #include "proto/trace_headers.h"
@@ -28,7 +30,10 @@ std::string InboxOf(const ServerSettings& settings) {
 constexpr char kTrusted = 't';  // see Delivery::Respond()
 constexpr char kUntrusted = 'u';
 constexpr std::string_view kCounted = "n.";  // and an id, in front of all that
-constexpr size_t kReplyBytesMax = 512;       // the control line must fit into any route
+constexpr std::string_view kEncoded = "e.";  // and the accepted encodings, likewise
+constexpr std::string_view kCountSubject = "$SYS.REQ.ACCOUNT.NSUBS";
+constexpr size_t kBytesOfRequest = 1024;
+constexpr size_t kReplyBytesMax = 512;  // the control line must fit into any route
 
 // The body of `$SYS.DEBUG.SUBSCRIBERS` is a subject and perhaps a queue group.
 std::string SubscriberRequest(std::string_view account, std::string_view text) {
@@ -43,6 +48,18 @@ std::string SubscriberRequest(std::string_view account, std::string_view text) {
   json.OptionalMember("queue", absl::Base64Escape({queue.data(), queue.size()}));
   json.EndObject();
   return body;
+}
+
+// The client's server compresses the answers, because it must first read who has sent them.
+std::string EncodingPrefix(const Message& request) {
+  constexpr size_t kAcceptedBytesMax = 64;
+  std::string accepted(
+      proto::FindHeader(request.payload.substr(0, request.header_bytes), "Accept-Encoding")
+          .substr(0, kAcceptedBytesMax));
+  if (accepted.empty()) return {};
+  std::ranges::replace_if(
+      accepted, [](char c) { return !absl::ascii_isalnum(static_cast<unsigned char>(c)); }, '-');
+  return std::string(kEncoded) + accepted + ".";
 }
 
 }  // namespace
@@ -63,12 +80,13 @@ bool AskAboutAccount(AccountId account, const Message& request, ClientSession& c
     return false;
   }
   const std::string forwarded =
-      counts ? "$SYS.REQ.ACCOUNT.NSUBS"
+      counts ? std::string(kCountSubject)
              : "$SYS.REQ.ACCOUNT." + name + std::string(subject.substr(subject.rfind('.')));
-  const std::string reply = InboxOf(*context.settings) +
-                            (counts ? std::string(kCounted) + auth::NewNuid() + "." : "") +
-                            (IsTrustedReply(request.reply, client) ? kTrusted : kUntrusted) + "." +
-                            name + "." + std::string(request.reply);
+  const std::string reply =
+      InboxOf(*context.settings) +
+      (counts ? std::string(kCounted) + auth::NewNuid() + "." : EncodingPrefix(request)) +
+      (IsTrustedReply(request.reply, client) ? kTrusted : kUntrusted) + "." + name + "." +
+      std::string(request.reply);
   if (reply.size() > kReplyBytesMax) return false;
   // Without headers: nats-server would believe a Nats-Request-Info.
   const std::string_view options = request.payload.substr(request.header_bytes);
@@ -93,7 +111,7 @@ void SystemRequests::Open() {
   Subscribe(account, "$SYS.REQ.SERVER.PING.*");
   Subscribe(account, "$SYS.REQ.SERVER." + context_.settings->info.server_id + ".*");
   Subscribe(account, "$SYS.REQ.ACCOUNT.*.*");
-  Subscribe(account, "$SYS.REQ.ACCOUNT.NSUBS");
+  Subscribe(account, kCountSubject);
   linked_servers_.Open(account);
   if (context_.settings->options.jetstream.enabled) jetstream_refusal_.Open(account);
 }
@@ -107,7 +125,6 @@ bool SystemRequests::IsOfForeignUser(std::string_view headers) const {
 
 void SystemRequests::OnMessage(const Subscription&, const Message& message,
                                const delivery::Source& source) {
-  constexpr size_t kBytesOfRequest = 1024;
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view body = message.payload_line(i);
     body.remove_suffix(2);
@@ -153,16 +170,54 @@ void SystemRequests::Work() {
   if (account_) linked_servers_.Open(*account_);  // a reload may have added the first remote
   for (const auto& request : std::exchange(answered_, {})) {
     if (request->answer.empty() || !account_) continue;
+    if (request->only_encodes) {
+      Return({request->reply, std::move(request->answer)}, request->answer_headers);
+      continue;
+    }
     // The requester may be on another server, and the system account has no streams.
     Respond(*account_, request->reply, {}, request->answer_headers, request->answer,
             /*trusted=*/true);
   }
-  for (const Returned& answer : std::exchange(returned_, {})) {
-    answer.address.starts_with(kCounted) ? AddToCount(answer) : Return(answer);
+  for (Returned& answer : std::exchange(returned_, {})) {
+    if (answer.address.starts_with(kEncoded)) {
+      Encode(std::move(answer));
+    } else {
+      answer.address.starts_with(kCounted) ? AddToCount(answer) : Return(answer);
+    }
   }
 }
 
-// A nats-server without clients of the account stays silent, so there is no last answer.
+// On the control shard, so that no client waits for it. Above the bound it stays uncompressed.
+void SystemRequests::Encode(Returned answer) {
+  const size_t end = answer.address.find('.', kEncoded.size());
+  if (end == std::string::npos) return;
+  auto request = std::make_unique<SystemRequest>();
+  request->only_encodes = true;
+  request->accepted_encoding = answer.address.substr(kEncoded.size(), end - kEncoded.size());
+  request->reply = answer.address.erase(0, end + 1);
+  size_t& under_way = bytes_[request->is_of_account()];
+  if (under_way >= kBytesMax) return Return(answer);
+  request->body = std::move(answer.body);
+  request->bytes = kBytesOfRequest + request->body.size();
+  under_way += request->bytes;
+  context_.outbox.SendPlain(context_.outbox.interconnect().control(),
+                            SystemRequestRecord{RecordKind::kSystemRequest, request.release()});
+}
+
+// Of this server, the members that listen to the request, and the servers of other clusters.
+// SIZE_MAX: those have not been heard yet.
+size_t SystemRequests::ExpectedAnswers() {
+  const subject::MatchResult& match = context_.cache.Match(*account_, kCountSubject);
+  size_t members = 1;
+  size_t clusters = 0;
+  for (const subject::Filter* filter : match.remote) members += filter->text() == kCountSubject;
+  for (const subject::Filter* filter : match.leaves)
+    clusters += filter->text() == kCountSubject && delivery::IsOfGateway(*filter);
+  const size_t others = clusters == 0 ? 0 : context_.stats.linked_servers.Get();
+  return others < clusters ? SIZE_MAX : members + others;
+}
+
+// A nats-server without clients of the account stays silent, so the last answer may never come.
 void SystemRequests::AddToCount(const Returned& answer) {
   if (counts_.size() >= kCountsMax && !counts_.contains(answer.address)) return;
   Count& count = counts_[answer.address];
@@ -170,10 +225,17 @@ void SystemRequests::AddToCount(const Returned& answer) {
   std::from_chars(answer.body.data(), answer.body.data() + answer.body.size(), number);
   count.sum += number;
   count.has_local |= answer.is_local;
-  const Options& options = context_.settings->options;
-  const uint64_t wait_ms = options.cluster.port == 0 && options.gateway.port == 0 ? 1 : kCountMs;
-  if (count.due_ms == 0) count.due_ms = context_.timers.now() + wait_ms;
-  if (!counts_timer_.armed()) context_.timers.Arm(counts_timer_, wait_ms);
+  if (++count.answers >= ExpectedAnswers() && count.has_local) {
+    ReturnCount(answer.address, count);
+    counts_.erase(answer.address);
+    return;
+  }
+  if (count.due_ms == 0) count.due_ms = context_.timers.now() + kCountMs;
+  if (!counts_timer_.armed()) context_.timers.Arm(counts_timer_, kCountMs);
+}
+
+void SystemRequests::ReturnCount(const std::string& address, const Count& count) {
+  Return({address.substr(address.find('.', kCounted.size()) + 1), std::to_string(count.sum)});
 }
 
 void SystemRequests::OnCountsTimer() {
@@ -182,19 +244,18 @@ void SystemRequests::OnCountsTimer() {
   std::erase_if(counts_, [&](const auto& one) {
     const auto& [address, count] = one;
     if (now < count.due_ms + (count.has_local ? 0 : kLocalMs)) return false;
-    const size_t end_of_id = address.find('.', kCounted.size());
-    if (count.has_local) Return({address.substr(end_of_id + 1), std::to_string(count.sum)});
+    if (count.has_local) ReturnCount(address, count);
     return true;
   });
   if (!counts_.empty()) context_.timers.Arm(counts_timer_, kCountMs / 10);
 }
 
-void SystemRequests::Return(const Returned& answer) {
+void SystemRequests::Return(const Returned& answer, std::string_view headers) {
   const std::string_view address = answer.address;
   const size_t end = address.find('.', 2);
   if (end == address.npos) return;
   if (const auto account = context_.accounts.Find(address.substr(2, end - 2))) {
-    Respond(*account, address.substr(end + 1), {}, {}, answer.body, address[0] == kTrusted);
+    Respond(*account, address.substr(end + 1), {}, headers, answer.body, address[0] == kTrusted);
   }
 }
 

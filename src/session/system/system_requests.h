@@ -28,8 +28,9 @@ struct SystemRequest {
   size_t bytes = 0;                  // that it counts for; 0: the server has made it itself
   bool tells_of_newcomer = false;    // it is no request: see TellOfNewcomer()
   bool is_from_system_user = false;  // for certain: neither through an import nor over a link
+  bool only_encodes = false;         // `body` is an answer for a user, and `reply` its address
 
-  bool is_of_account() const { return subject.starts_with("$SYS.REQ.ACCOUNT."); }
+  bool is_of_account() const { return only_encodes || subject.starts_with("$SYS.REQ.ACCOUNT."); }
 };
 /// For the control shard, which knows the server as a whole; and back with the answer. The receiver
 /// owns the request.
@@ -83,12 +84,16 @@ class SystemRequests final : public Service {
   // The answers so far to a `$SYS.DEBUG.SUBSCRIBERS`.
   struct Count {
     uint64_t sum = 0;
+    size_t answers = 0;
     uint64_t due_ms = 0;
     bool has_local = false;  // else it is late for one that is answered
   };
 
   bool IsOfForeignUser(std::string_view headers) const;
-  void Return(const Returned& answer);
+  void Return(const Returned& answer, std::string_view headers = {});
+  void Encode(Returned answer);
+  size_t ExpectedAnswers();
+  void ReturnCount(const std::string& address, const Count& count);
   void AddToCount(const Returned& answer);
   void OnCountsTimer();
 
