@@ -42,7 +42,8 @@ void LinkCompression::Decline(std::string_view peer_mode) {
 
 LinkCompression::Mode LinkCompression::mode() const {
   using std::chrono::milliseconds;
-  if (!is_on_) return peer_ == Mode::kNotSupported && !is_forbidden_ ? peer_ : Mode::kOff;
+  const bool is_supported = own_ != Mode::kNotSupported && peer_ != Mode::kNotSupported;
+  if (!is_on_) return is_supported || is_forbidden_ ? Mode::kOff : Mode::kNotSupported;
   const Mode chosen = cluster::ChooseCompression(own_, peer_);
   if (chosen != Mode::kS2Auto) return chosen;
   if (!rtt_thresholds_.empty()) return cluster::AutoLevel(rtt_thresholds_, round_trip_);

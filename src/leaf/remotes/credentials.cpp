@@ -5,7 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "auth/jwt.h"
 #include "auth/nkey.h"
+#include "auth/user_claims.h"
 #include "base/ascii.h"
 
 namespace martlet::leaf {
@@ -61,6 +63,18 @@ CredentialsRead ParseCredentials(std::string_view text) {
   std::string fault = FaultOfCredentials(read);
   if (fault.empty()) return read;
   return {.dial = 0, .jwt = {}, .seed = {}, .error = std::move(fault)};
+}
+
+bool HasRestrictions(std::string_view jwt) {
+  const absl::StatusOr<auth::Jwt> token = auth::PeekJwt(jwt);
+  if (!token.ok()) return false;
+  const absl::StatusOr<auth::UserClaims> user = auth::ReadUserClaims(*token);
+  if (!user.ok()) return false;
+  const PermissionRules& rules = user->terms.permissions;
+  const auto restricts = [](const SubjectRules& side) {
+    return !side.allow.empty() || !side.deny.empty();
+  };
+  return restricts(rules.publish) || restricts(rules.subscribe) || rules.replies.has_value();
 }
 
 }  // namespace martlet::leaf

@@ -9,6 +9,7 @@
 #include "cluster/dialing.h"
 #include "cluster/exported_values.h"
 #include "cluster/route_url.h"
+#include "leaf/remotes/credentials.h"
 
 namespace martlet::leaf {
 namespace {
@@ -76,8 +77,9 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
     Remote& remote = remotes_.try_emplace(id, id, wanted, random_).first->second;
     remote.index = order_.size();
     order_.push_back(id);
-    const bool waits = options.cluster.port != 0 && !wanted.account.empty() &&
-                       wanted.account == options.system_account;
+    remote.is_of_system_account =
+        !wanted.account.empty() && wanted.account == options.system_account;
+    const bool waits = options.cluster.port != 0 && remote.is_of_system_account;
     uint64_t delay_ms = waits ? kSystemAccountDelayMs : 0;
     // The hub may be the same, and would take the rest of its own interest for a loop.
     if (unlinked.contains(base::LocalAccountOf(wanted))) delay_ms += reconnect_ms_;
@@ -120,6 +122,10 @@ void Remotes::Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t f
         "USE IN PRODUCTION!",
         out);
   }
+  if (remote.is_of_system_account && !wanted.deny_exports.empty())
+    Say(base::LogLevel::kInfo, "Remote for System Account uses restricted export permissions", out);
+  if (remote.is_of_system_account && !wanted.deny_imports.empty())
+    Say(base::LogLevel::kInfo, "Remote for System Account uses restricted import permissions", out);
   remote.is_first = true;
   remote.failures = 0;
   remote.down_since_ms = now_ms;
@@ -175,6 +181,16 @@ void Remotes::OnCredentials(CredentialsRead event, uint64_t now_ms, Actions& out
   Remote* const remote = OfDial(event.dial);
   if (remote == nullptr) return;
   if (!event.error.empty()) return Fail(*remote, std::move(event.error), true, now_ms, out);
+  const bool was_restricted = std::exchange(remote->is_restricted, HasRestrictions(event.jwt));
+  if (remote->is_restricted && !was_restricted) {
+    const std::string account = remote->is_of_system_account
+                                    ? "System Account"
+                                    : "Account " + base::LocalAccountOf(*remote->options);
+    Say(base::LogLevel::kInfo,
+        "LeafNode Remote for " + account + " uses credentials file " +
+            base::GoQuote(remote->options->credentials_file) + " with restricted permissions",
+        out);
+  }
   remote->credentials = std::move(event);
   LookUp(*remote, out);
 }

@@ -81,10 +81,12 @@ class Remotes {
     CredentialsRead credentials;  // the same
     LinkId link = 0;
     bool is_up = false;
-    bool is_closing = false;   // its link was told to
-    bool is_first = true;      // no link has ended since it was enabled
-    uint64_t failures = 0;     // of attempts in a row
-    bool file_failed = false;  // the last of them was the credentials file's
+    bool is_closing = false;     // its link was told to
+    bool is_first = true;        // no link has ended since it was enabled
+    uint64_t failures = 0;       // of attempts in a row
+    bool file_failed = false;    // the last of them was the credentials file's
+    bool is_restricted = false;  // by that file, when it was last read
+    bool is_of_system_account = false;
 
     uint64_t down_since_ms = 0;
     std::string error;

@@ -158,6 +158,10 @@ bool GatewaySession::MayCome() {
 
 void GatewaySession::Execute(const proto::RouteOp& op) {
   switch (op.kind) {
+    case RouteOpKind::kAccountSub:  // of the optimistic mode, which no link here is in
+    case RouteOpKind::kAccountUnsub:
+      if (is_outbound()) return;
+      [[fallthrough]];
     case RouteOpKind::kRoutedSub:
     case RouteOpKind::kRoutedUnsub:
       if (interest_ != nullptr) return OnInterest(op);
@@ -178,8 +182,6 @@ void GatewaySession::Execute(const proto::RouteOp& op) {
       host_.Report(cluster::ErrorCame{id(), std::string(op.argument)});
       return Close(CloseReason::kParseError);
     case RouteOpKind::kOk:
-    case RouteOpKind::kAccountSub:  // of the optimistic mode, which no link here is in
-    case RouteOpKind::kAccountUnsub:
       return;
     default:
       break;

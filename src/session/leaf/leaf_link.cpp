@@ -138,6 +138,7 @@ void LeafLink::OnInfo(std::string_view text) {
   absl::StatusOr<proto::LeafInfo> info = proto::ReadLeafInfo(text);
   if (!info.ok()) return Refuse({.log = std::string(info.status().message())});
   if (!is_up()) return handshake_->OnInfo(*std::move(info));
+  if (const auto objection = leaf::CheckNames(*info)) return Refuse(*objection);
   if (solicitation_ == nullptr) return;  // only the side that listens has news
   TellUrls(*info);
   if (!leaf::ChangesPermissions(traffic_->role(), *solicitation_->options, *info)) return;
