@@ -44,7 +44,7 @@ constexpr bool IsServerSubject(std::string_view subject) {
   if (subject.starts_with("$SYS.broker.connection.")) return false;  // a bridge tells its state
   const std::string_view root = subject.substr(0, subject.find('.'));
   return root == "$MQTT" || root == "$JS" || root == "$JSC" || root == "$NRG" || root == "$SYS" ||
-         root == "$share";
+         root == "$share" || root == "$GR";
 }
 
 }  // namespace martlet::mqtt

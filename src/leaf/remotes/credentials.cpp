@@ -66,7 +66,7 @@ CredentialsRead ParseCredentials(std::string_view text) {
 }
 
 bool HasRestrictions(std::string_view jwt) {
-  const absl::StatusOr<auth::Jwt> token = auth::PeekJwt(jwt);
+  const absl::StatusOr<auth::Jwt> token = auth::DecodeJwt(jwt);
   if (!token.ok()) return false;
   const absl::StatusOr<auth::UserClaims> user = auth::ReadUserClaims(*token);
   if (!user.ok()) return false;

@@ -15,7 +15,7 @@ inline constexpr size_t kCredentialsBytesMax = size_t{1} << 20;
 /// nothing of the text.
 CredentialsRead ParseCredentials(std::string_view text);
 
-/// Whether the user of this JWT has permissions of its own. The signature is not checked.
+/// Whether the user of this JWT has permissions of its own. False if it is invalid.
 bool HasRestrictions(std::string_view jwt);
 
 }  // namespace martlet::leaf
