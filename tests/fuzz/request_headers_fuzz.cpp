@@ -1,4 +1,4 @@
-// The headers of a request that crosses into another account.
+// The headers and the trail of a request that crosses into another account.
 #include <algorithm>
 #include <cctype>
 #include <cstdint>
@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "delivery/import_trail.h"
 #include "delivery/request_info.h"
 #include "json/reader.h"
 #include "session/system/latency_sampling.h"
@@ -25,5 +26,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string sampled = session::SampledHeaders(block);
   CHECK(sampled.empty() ||
         json::ReadObject(sampled, [](std::string_view, const json::Value&) {}).ok());
+
+  std::string_view queues = block;
+  const std::string_view trail = delivery::TakeTrailMark(queues);
+  CHECK(delivery::IsTrail(trail) && block.starts_with(queues));
+  CHECK(trail.empty() == (queues == block));
   return 0;
 }

@@ -26,6 +26,8 @@ TO_AN_ACCEPTOR = {
     "INFO without JSON": (connect_line() + b"INFO {]\r\n", None, "."),
     "RS+": (GREETING + b"RS+ A foo\r\n", None, r"Received RS\+ from gateway on inbound connection"),
     "RS-": (GREETING + b"RS- A foo\r\n", None, "Received RS- from gateway on inbound connection"),
+    "A+": (GREETING + b"A+ A\r\n", None, r"Received A\+ from gateway on inbound connection"),
+    "A-": (GREETING + b"A- A\r\n", None, "Received A- from gateway on inbound connection"),
     "garbage": (GREETING + b"\x00\xff\x16\x03 nonsense\r\n", None, PARSER),
     "no size": (GREETING + b"RMSG A guarded x\r\nx\r\n", None, "(?i)pars|size"),
     "more header than message": (GREETING + b"HMSG A guarded 12 2\r\nxx\r\n", None, "(?i)pars|size"),

@@ -5,4 +5,6 @@ if is_variable('martlet_server')
     suite: 'integration')
   test('sharing-across-routes', python3, args: pytest + files('test_across_routes.py'),
     suite: 'integration')
+  test('sharing-reports', python3, args: pytest + files('test_system_reports.py', 'test_trace_limits.py'),
+    suite: 'integration')
 endif

@@ -136,3 +136,13 @@ def test_an_account_may_import_its_own_stream(start):
     publisher, subscriber = User(server, "a"), User(server, "a").subscribe(">")
     publisher.publish("x")
     assert sorted(subscriber.subjects(publisher)) == ["copy.x", "x"]
+
+
+def test_a_renamed_stream_may_have_the_name_of_one_that_goes_the_other_way(start, own):
+    server = start(accounts(A="exports: [{stream: '*'}], imports: [{stream: {account: B, subject: bar}}]",
+                            B="exports: [{stream: bar}], imports: [{stream: {account: A, subject: foo}, to: bar}]"))
+    a, b = (User(server, name).subscribe("*") for name in "ab")
+    a.publish("foo")
+    assert (b.subjects(a), a.subjects(b)) == (["bar"], ["foo"])
+    b.publish("bar")
+    assert (a.subjects(b), b.subjects(a)) == (["bar"], ["bar"])

@@ -2,6 +2,7 @@
 test('delivery', executable('delivery_test',
   ['carried_accounts_test.cpp',
    'chunk_pool_test.cpp',
+   'import_trail_test.cpp',
    'interest_table_test.cpp',
    'link_rules_test.cpp',
    'message_writer_test.cpp',

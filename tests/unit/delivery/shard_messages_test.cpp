@@ -53,6 +53,7 @@ void ExpectEqual(const MessageRecord& a, const MessageRecord& b) {
   EXPECT_EQ(a.message.is_in_transfer, b.message.is_in_transfer);
   EXPECT_EQ(a.message.shown_subject, b.message.shown_subject);
   EXPECT_EQ(a.message.leaf_origin(), b.message.leaf_origin());
+  EXPECT_EQ(a.message.trail(), b.message.trail());
   EXPECT_EQ(a.message.stride, b.message.stride);
   EXPECT_EQ(a.route, b.route);
   EXPECT_EQ(a.shared, b.shared);
@@ -93,7 +94,7 @@ TEST(MessageRecord, IsSimpleOnlyWithoutARareField) {
   EXPECT_EQ(decoded.passed.filters.size(), 3u);
   EXPECT_EQ(decoded.passed.stamp->at, stamp.at);
 
-  std::vector<MessageRecord> others(7, simple);
+  std::vector<MessageRecord> others(8, simple);
   others[0].message.is_private = true;
   others[1].message.is_in_transfer = true;
   others[2].message.shown_subject = "shown";
@@ -101,6 +102,8 @@ TEST(MessageRecord, IsSimpleOnlyWithoutARareField) {
   others[4].message.stride = 40;
   others[5].route = 7;
   others[6].copies = 16;
+  others[7].message.leaf_origin_data = "0123456789";
+  others[7].message.trail_bytes = 10;
   for (const MessageRecord& other : others) {
     memory.resize(other.EncodedBytes());
     other.Encode(memory.data());
