@@ -14,11 +14,49 @@ struct PeerRequest {
   using IsObject = void;
   std::string peer;
 
+  bool Names(const std::string& server) const { return peer == server || peer == PeerId(server); }
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("peer", self.peer);
   }
 };
+
+ApiError ReadPeer(const ApiRequest& request, PeerRequest& wanted) {
+  if (request.IsEmpty()) return BadRequest();
+  const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
+  if (!wrong.empty()) return InvalidJson(wrong);
+  return wanted.peer.empty() ? BadRequest() : ApiError();
+}
+
+// The server that the request names among those of its stream. 0: the answer says why not.
+ServerId FindNamedPeer(const ApiRequest& request, ApiAnswer& answer) {
+  PeerRequest wanted;
+  if (const ApiError error = ReadPeer(request, wanted)) {
+    answer.Fail(error);
+    return 0;
+  }
+  const auto stream = FindAssignment(request, answer);
+  if (stream == nullptr) return 0;
+  for (const Peer& peer : stream->peers) {
+    if (wanted.Names(request.context.engine.cluster->state().NameOf(peer.server())))
+      return peer.server();
+  }
+  answer.Fail({10040, "peer not a member"});
+  return 0;
+}
+
+// Where one server holds all streams of its cluster, no other can take one.
+ApiError RefuseOnlyPeer(const ApiRequest& request) {
+  const Settings& settings = request.context.settings;
+  if (settings.cluster_name.empty() ||
+      (settings.has_uplinks && settings.cluster_name == settings.server_name))
+    return {10010, "JetStream clustering support required", 503};
+  PeerRequest wanted;
+  if (ApiError error = ReadPeer(request, wanted)) return error;
+  if (request.context.stream == nullptr) return StreamNotFound();
+  if (!wanted.Names(settings.server_name)) return {10040, "peer not a member"};
+  return {10075, "peer remap failed", 503};
+}
 
 ApiError AwaitLeader(Cluster& cluster, const StreamKey& key) {
   constexpr uint64_t kTimeoutMs = 4000;
@@ -53,31 +91,20 @@ void ChangeOwnStream(const ApiRequest& request, const std::string& operation, Ap
 
 // Also for an evacuation: a peer that works keeps its replica until the new one is current.
 void RemovePeer(const ApiRequest& request, ApiAnswer& answer) {
+  if (!request.registry().places_streams()) return answer.Fail(RefuseOnlyPeer(request));
   Cluster& cluster = *request.context.engine.cluster;
-  if (request.IsEmpty()) return answer.Fail(BadRequest());
-  PeerRequest wanted;
-  if (const std::string wrong = ReadFields(request.message.body, request.rules, wanted);
-      !wrong.empty()) {
-    return answer.Fail(InvalidJson(wrong));
-  }
-  if (wanted.peer.empty()) return answer.Fail(BadRequest());
-  const auto before = FindAssignment(request, answer);
-  if (before == nullptr) return;
-  const auto peer = std::ranges::find_if(before->peers, [&](const Peer& one) {
-    const std::string name = cluster.state().NameOf(one.server());
-    return name == wanted.peer || PeerId(name) == wanted.peer;
-  });
-  if (peer == before->peers.end()) return answer.Fail({10040, "peer not a member"});
-  std::vector<Assignment> streams = {*before};
-  if (cluster.servers().MakePlacer().Replace(streams.front(), peer->server())) {
+  const ServerId server = FindNamedPeer(request, answer);
+  if (server == 0) return;
+  std::vector<Assignment> streams = {*cluster.state().Find(KeyOf(request))};
+  if (cluster.servers().MakePlacer().Replace(streams.front(), server)) {
     return answer.Fail({10075, "peer remap failed", 503});
   }
-  cluster.meta_leader().ContinueWithout(peer->server(), streams);
+  cluster.meta_leader().ContinueWithout(server, streams);
   Conclude(Assign(cluster, std::move(streams.front())), answer);
 }
 
 void RemoveConsumerPeer(const ApiRequest& request, ApiAnswer& answer) {
-  if (FindAssignment(request, answer) == nullptr) return;
+  if (FindNamedPeer(request, answer) == 0) return;
   answer.Fail({10075, "peer remap failed: a consumer has the peers of its stream", 503});
 }
 

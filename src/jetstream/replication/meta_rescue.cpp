@@ -60,7 +60,7 @@ void MetaRescue::Work() {
 ApiError MetaRescue::OnRequest() {
   constexpr uint64_t kTimeoutMs = 1500;
   const MetaGroup& meta = cluster_.meta();
-  if (meta.leader() != 0) return RescueNotApplied("the meta group has a leader");
+  if (meta.leader() != 0) return RescueNotApplied("raft: leader is known");
   if (HasLatestState(cluster_.servers().Online())) {
     return Begin("an operator has asked") ? ApiError()
                                           : RescueNotApplied(cluster_.engine().disk->error());
