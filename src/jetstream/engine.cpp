@@ -472,7 +472,7 @@ bool Engine::TryPublish(uint64_t subscription, const Incoming& message, Strand::
 
 void Engine::Stop() {
   stops_ = true;
-  HandOver();
+  if (cluster_ != nullptr) cluster_->Stop();
   strands_.ForEach([&](Strand& strand) {
     if (strand.stream == nullptr || (!strand.is_suspended() && !strand.committer().has_pending() &&
                                      strand.stream->consumers().empty())) {
@@ -480,7 +480,7 @@ void Engine::Stop() {
     }
     ++unsettled_;
     strand.Post([this](Strand& own) {
-      // Its successor goes on serving them.
+      // Its successor goes on serving them, or else Leadership ends them.
       const bool has_successor = own.replica != nullptr && own.replica->has_other_voters();
       if (own.stream != nullptr && !has_successor) TellShutdown(*own.stream);
       --unsettled_;

@@ -28,6 +28,12 @@ void Outbox::Defer(std::function<void()> send) {
   collected_.deferred.push_back(std::move(send));
 }
 
+void Outbox::Bypass(const std::function<void()>& send) {
+  const State before = std::exchange(state_, State::kOpen);
+  send();
+  state_ = before;
+}
+
 void Outbox::Seal(Ticket ticket) {
   CHECK(state_ != State::kOpen && (sealed_.empty() || ticket > sealed_.back().ticket));
   has_responses_ = false;

@@ -35,6 +35,9 @@ class Outbox {
   /// would be dropped. It must not wait, and may be called outside a turn.
   void Defer(std::function<void()> send);
 
+  /// What `send` sends leaves at once, ahead of all that waits. It must depend on nothing stored.
+  void Bypass(const std::function<void()>& send);
+
   /// A turn begins, which will commit. Between turns, Send() asks for one.
   void Collect() { state_ = State::kCollecting; }
   /// The collected messages wait for that ticket.

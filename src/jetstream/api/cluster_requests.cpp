@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "jetstream/advisory.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/former_followers.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/wire.h"
 
@@ -68,6 +70,34 @@ ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view
   return error ? error : NoCluster();
 }
 
+void Redeclare(const ApiRequest& request, const Assignment& lost, StreamConfig config,
+               ApiAnswer& answer) {
+  Context& context = request.context;
+  Cluster& cluster = *context.engine.cluster;
+  Assignment stream = Redeclared(lost, std::move(config), context.now());
+  ApiError error = request.account.CheckRoomInCluster(stream.config);
+  if (!error)
+    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (error) return answer.Fail(error);
+  // The placer has taken it for a move.
+  stream.former.clear();
+  stream.former_placement.reset();
+  error = Assign(
+      cluster, stream,
+      RecordFormerFollower(cluster.state(), context.settings, lost, stream.config, context.now()));
+  if (error) return answer.Fail(error);
+  context.host.Report(base::LogLevel::kError,
+                      "JetStream stream '" + stream.key.Label() +
+                          "' was declared again and begins empty: its messages were on a store "
+                          "that is gone. If that returns, they are kept in its martlet/replaced");
+  Advise(context, request.account.id(), "ADVISORY.STREAM.DATA_LOST." + stream.key.name,
+         "advisory.v1.stream_data_lost", [&](json::Writer& json) {
+           json.Member("stream", std::string_view(stream.key.name));
+           WriteClient(request.account.name(), ClientOf(request.message), json);
+         });
+  LeaveToLeader(request, stream, answer);
+}
+
 }  // namespace
 
 StreamKey KeyOf(const ApiRequest& request) {
@@ -126,6 +156,8 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   Cluster& cluster = *request.context.engine.cluster;
   if (ApiError error = request.account.CheckNew(pedantic, config)) return answer.Fail(error);
   if (const auto present = cluster.state().Find(KeyOf(request))) {
+    if (IsStreamLost(cluster, *present))
+      return Redeclare(request, *present, std::move(config), answer);
     KeepMigrationState(present->config, config);
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
@@ -148,6 +180,8 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   if (before == nullptr) return;
   ApiError error = request.account.Complete(pedantic, config);
   if (!error) error = CheckUpdate(before->config, config);
+  if (!error && IsStreamLost(cluster, *before))
+    return Redeclare(request, *before, std::move(config), answer);
   if (!error) error = request.account.CheckRoomInCluster(config);
   if (!error) error = CheckAnyOnline(cluster, *before);
   if (error) return answer.Fail(error);
@@ -245,6 +279,9 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   const StreamKey key = {account.name(), std::string(target.name)};
   const auto stream = target.scope == Scope::kStream ? cluster.state().Find(key) : nullptr;
   if (stream != nullptr && cluster.shared_meta().view().leads) {
+    // Many clients create a stream only after exactly this answer.
+    if (IsStreamLost(cluster, *stream))
+      return PerformRequest(account, context, message, StreamNotFound());
     if (const ApiError offline = CheckAnyOnline(cluster, *stream))
       return PerformRequest(account, context, message, offline);
   }

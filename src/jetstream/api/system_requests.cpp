@@ -10,6 +10,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/peer_requests.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/replication/transfer_rules.h"
 #include "jetstream/strands.h"
 #include "subject/subject.h"
@@ -70,6 +71,11 @@ std::vector<Assignment> MoveReplicas(Cluster& cluster, ServerId from, bool dismi
   Placer placer = cluster.servers().MakePlacer();
   for (const auto& [key, before] : cluster.state().streams()) {
     if (before->On(from) == nullptr) continue;
+    if (dismisses && before->Servers().size() == 1 && from != cluster.self() &&
+        !cluster.servers().IsReachable(from)) {
+      ReportLostStream(cluster, key);
+      continue;
+    }
     Assignment stream = *before;
     stream.changed_ns = cluster.engine().now();
     if (placer.Replace(stream, from) && dismisses) Placer::Dismiss(stream, from);
@@ -156,7 +162,7 @@ ApiError RescueMeta(SystemRequest& request) {
   request.json.Member("server", std::string_view(cluster.engine().settings.server_name));
   const int64_t quorum = std::ssize(cluster.meta().group().applied().members.voters) / 2 + 1;
   if (request.body.quorum_needed < 1 || request.body.quorum_needed > quorum) {
-    return RescueNotApplied("quorum_needed must be from 1 to the present quorum");
+    return RescueNotApplied("raft: rescue quorum must be between 1 and current quorum");
   }
   if (std::ssize(cluster.servers().Online()) < request.body.quorum_needed) {
     return RescueNotApplied("fewer servers than quorum_needed are online");
@@ -164,6 +170,14 @@ ApiError RescueMeta(SystemRequest& request) {
   if (ApiError error = cluster.meta_rescue().OnRequest()) return error;
   request.json.Member("prev_quorum", quorum);
   request.json.Member("new_quorum", 1);
+  const Settings& settings = cluster.engine().settings;
+  Advise(Strands::Current(), *settings.system_account, "ADVISORY.SERVER.META_RESCUE",
+         "advisory.v1.meta_rescue", [&](json::Writer& json) {
+           json.Member("server", std::string_view(settings.server_name));
+           json.Member("prev_quorum", quorum);
+           json.Member("new_quorum", 1);
+           json.Member("cluster", std::string_view(settings.cluster_name));
+         });
   return {};
 }
 

@@ -192,6 +192,12 @@ void Cluster::HandOver(bool on) {
   WantMetaWork();
 }
 
+void Cluster::Stop() {
+  stops_ = true;
+  HandOver(true);
+  replicas_.PokeAll();
+}
+
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
   if (replicas_.has_transfers()) return false;

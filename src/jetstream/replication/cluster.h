@@ -19,6 +19,7 @@
 #include "jetstream/replication/note_router.h"
 #include "jetstream/replication/questions.h"
 #include "jetstream/replication/raft_host.h"
+#include "jetstream/replication/rejoin_check.h"
 #include "jetstream/replication/request_router.h"
 #include "jetstream/replication/server_roster.h"
 #include "jetstream/replication/shard_team.h"
@@ -74,6 +75,7 @@ class Cluster {
   RequestRouter& router() { return router_; }
   LocalReplicas& replicas() { return replicas_; }
   NewReplicas& new_replicas() { return new_replicas_; }
+  RejoinCheck& rejoin() { return rejoin_; }
   SyncQueue& syncs() { return syncs_; }
 
   // Only on the first shard.
@@ -100,6 +102,9 @@ class Cluster {
   bool hands_over() const { return hands_over_; }
   /// Whether it leads no group that another server could, and takes part in no transfer.
   bool has_handed_over() const;
+  /// The server shuts down, and hands over until Close().
+  void Stop();
+  bool stops() const { return stops_; }
   /// Ends all waits; the engine closes.
   void Close();
 
@@ -142,6 +147,7 @@ class Cluster {
   DiskWatch disk_{*this, engine_};
   NoteRouter notes_{*this, engine_};
   NewReplicas new_replicas_{*this};
+  RejoinCheck rejoin_{*this};
   RequestRouter router_{*this};
   LocalReplicas replicas_{*this, engine_};
   SyncQueue syncs_{*this, engine_};
@@ -160,6 +166,7 @@ class Cluster {
   bool has_meta_work_ = false;
   bool was_current_ = false;
   bool hands_over_ = false;
+  bool stops_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -11,6 +11,7 @@
 #include "jetstream/api/monitor_report.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/replica_survey.h"
@@ -187,6 +188,43 @@ std::string DescribeAllGroups(Cluster& cluster, const std::string& wanted) {
   return text;
 }
 
+// Their names, if the others are no majority.
+std::string MissingVoters(Cluster& cluster, const std::vector<MemberId>& voters) {
+  std::string names;
+  size_t missing = 0;
+  for (const MemberId voter : voters) {
+    const ServerId server = raft::ServerOf(voter);
+    if (!cluster.servers().IsOnline(server))
+      names += (missing++ == 0 ? "" : ", ") + ServerName(cluster, server);
+  }
+  return 2 * missing >= voters.size() ? names : "";
+}
+
+std::string CureForMissing(const std::string& names, const std::string& request) {
+  if (names.empty()) return {};
+  return "; start " + names + ", or only if they are gone for good, send " + request;
+}
+
+// Empty: the replica's error says what is wrong, or passes by itself.
+std::string CureFor(Cluster& cluster, const Assignment& stream) {
+  const std::string request = "$JS.API.STREAM.RESCUE." + stream.key.name;
+  const bool lacks_only_copy = stream.Servers().size() == 1 && stream.peers.front().started &&
+                               !stream.in_memory() &&
+                               cluster.replicas().Find(stream.key) == nullptr;
+  if (lacks_only_copy || NeedsRescue(cluster, stream))
+    return "; bring its stores back, or send " + request + " to go on with what is left";
+  return stream.is_stranded() ? "" : CureForMissing(MissingVoters(cluster, stream.voters), request);
+}
+
+// It was given a stream that nobody can send it, and so holds nothing of that. One that replaces a
+// wiped voter does count, or a rolling update would go on to wipe the next.
+bool AwaitsUnavailableStream(Cluster& cluster, const Assignment& stream, const Peer& peer) {
+  if (peer.started || std::ranges::count(stream.voters, peer.member) > 0) return false;
+  const Replica* const replica = cluster.replicas().Find(stream.key);
+  return (replica == nullptr || replica->group().applied().index == 0) &&
+         stream.Survivors() == stream.voters && !MissingVoters(cluster, stream.voters).empty();
+}
+
 }  // namespace
 
 std::string GroupName(const Replica& replica, std::string_view consumer) {
@@ -214,9 +252,14 @@ std::string MetaError(Cluster& cluster) {
   const ShardStatus all = cluster.status().ServerStatus();
   if (!all.disk_failure.empty()) return "JetStream cannot write to its disk: " + all.disk_failure;
   if (all.disk_hangs) return "JetStream waits for its disk";
-  if (meta.leader() == 0) return "JetStream has not established contact with a meta leader";
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
+  if (own != nullptr && own->run == cluster.run() && cluster.rejoin().is_outside())
+    return "JetStream has removed this server from its cluster; restart it to join again";
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
+  if (meta.leader() == 0) {
+    return "JetStream has not established contact with a meta leader" +
+           CureForMissing(MissingVoters(cluster, voters), "$JS.API.META.RESCUE");
+  }
   const note::Status* const leader = cluster.servers().StatusOf(meta.leader());
   const bool has_place = (leader != nullptr && !leader->lets_all_vote && voters.size() >= 5) ||
                          std::ranges::binary_search(voters, meta.group().self());
@@ -338,7 +381,7 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
     json.Key("config");
     WriteFields(store.config(), json);
   }
-  json.Member("created", std::string_view(base::GoTime(store.created_ns())));
+  json.Member("created", std::string_view(base::GoTime(store.declared_ns())));
   WriteLogState(*store.log(), store.consumers(), json);
   WriteClusterInfo(cluster, replica, json);
   // As in the reference, only the leader knows how far they are.
@@ -447,7 +490,8 @@ std::vector<OfflineStream> UnhealthyReplicas(Cluster& cluster, const ReportReque
     if (account == nullptr || !account->enabled()) continue;
     if (request.stream.empty() && cluster.new_replicas().Has(key)) continue;
     std::string error = ReplicaError(cluster, *assignment, *peer);
-    if (error.empty()) continue;
+    if (error.empty() || AwaitsUnavailableStream(cluster, *assignment, *peer)) continue;
+    error += CureFor(cluster, *assignment);
     found.push_back(
         {.account = key.account, .name = key.name, .reason = std::move(error), .is_replica = true});
   }

@@ -20,7 +20,19 @@ bool Leadership::Holds() const {
          replica_.group().failure().empty() && !strand_.engine.closes && !replica_.is_malformed() &&
          replica_.files.failure().empty() && !replica_.store().head().damaged &&
          !replica_.watch.is_stuck() && !replica_.awaits_rescued_meta() &&
-         strand_.stream->account().enabled();
+         !cluster_.rejoin().is_outside() && strand_.stream->account().enabled();
+}
+
+bool Leadership::MayBeSuperseded() {
+  if (const uint64_t time = cluster_.rejoin().LeadsNotBefore(); replica_.now() < time) {
+    replica_.FollowAt(time);
+    return true;
+  }
+  // It is about to be set aside, or the disk has refused that.
+  const auto assignment = cluster_.state().Find(replica_.key());
+  return assignment != nullptr && assignment->group != replica_.group().id() &&
+         assignment->revision > replica_.store().head().revision &&
+         std::ranges::count(assignment->replaced_stores, cluster_.self()) > 0;
 }
 
 void Leadership::TryToBegin() {
@@ -32,7 +44,7 @@ void Leadership::TryToBegin() {
   if (replica_.succession.AwaitsTransfer()) return;
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
-  if (!replica_.Unfitness().empty() || replica_.watch.is_stuck()) return;
+  if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
   const uint64_t term = replica_.group().term();
   replica_.receiver.End();
   ReplicaRecord& head = replica_.store().head();
@@ -51,6 +63,7 @@ void Leadership::TryToBegin() {
   strand_.earlier_ids = &ids;
   strand_.earlier_ids_from = replica_.ids.known_from();
   StreamRecord record = replica_.store().Record();
+  record.created_ns = replica_.store().declared_ns();
   replica_.incoming.BeforeLeading(record);
   strand_.records_pulls = MayRecordPulls();
   const std::string error = strand_.engine.find_account(replica_.key().account)
@@ -151,6 +164,30 @@ void Leadership::Commit() {
 
 void Leadership::Flush() {
   Await([&] { return pipeline_->is_empty(); });
+}
+
+void Leadership::EndPullsAtShutdown() {
+  if (!cluster_.stops() || !replica_.has_other_voters() || replica_.outgoing.is_frozen()) return;
+  const std::vector<MemberId>& voters = replica_.group().applied().members.voters;
+  const auto stays = [&](MemberId voter) {
+    const ServerId server = raft::ServerOf(voter);
+    const note::Status* const status = cluster_.servers().StatusOf(server);
+    return cluster_.servers().IsReachable(server) && (status == nullptr || !status->hands_over);
+  };
+  if (2 * std::ranges::count_if(voters, stays) > std::ssize(voters)) return;
+  // Nothing may be committed any more.
+  strand_.outbox.Bypass([&] {
+    for (const auto& [name, consumer] : strand_.stream->consumers())
+      consumer->Finish("409 Server Shutdown", true);
+  });
+}
+
+void Leadership::FlushAtEndOfTurn() {
+  Await([&] {
+    if (pipeline_->is_empty()) return true;
+    EndPullsAtShutdown();
+    return false;
+  });
 }
 
 void Leadership::Resign() {

@@ -47,6 +47,10 @@ class Leadership : private ReplicaPart {
   /// Waits until the pipeline is empty, or resigns. Either way the log has no uncommitted change
   /// afterwards, unless the engine closes.
   void Flush();
+  /// If the server stops, and no majority stays for a successor to serve them.
+  void EndPullsAtShutdown();
+  /// Flush(), with EndPullsAtShutdown() while it waits. REQUIRES: no consumer is at work.
+  void FlushAtEndOfTurn();
   void Resign();
   /// Without undoing anything.
   void StopStream();
@@ -54,6 +58,8 @@ class Leadership : private ReplicaPart {
   static void Unload(Strand& strand);
 
  private:
+  /// Whether the stream has gone on without this store, or may have.
+  bool MayBeSuperseded();
   void AcceptLoss();
   void RestoreDurables();
   /// False: it must resign.

@@ -29,14 +29,6 @@ ServerId OtherOfPair(const Assignment& stream, ServerId server) {
   return stream.peers[stream.peers[0].server() == server ? 1 : 0].server();
 }
 
-void RememberReplaced(ServerId store, Assignment& stream) {
-  constexpr size_t kRememberedMax = 8;
-  std::vector<ServerId>& replaced = stream.replaced_stores;
-  std::erase(replaced, store);
-  if (replaced.size() >= kRememberedMax) replaced.erase(replaced.begin());
-  replaced.push_back(store);
-}
-
 }  // namespace
 
 // One change in the making. Later decisions see the earlier ones.
@@ -96,11 +88,15 @@ void MetaLeader::Add(ServerId from, Report report) {
 GroupId MetaLeader::NewGroupId() const { return cluster_.engine().random.Next() | kStreamGroupBit; }
 
 void MetaLeader::Work() {
-  if (!cluster_.meta().leads()) return reports_.clear();
+  if (!cluster_.meta().leads()) {
+    empty_replicas_.WantCheck();
+    return reports_.clear();
+  }
   constexpr uint64_t kJustLedMs = 10'000;  // so long the reference leads without a majority
   just_led_until_ = cluster_.engine().timers.now() + kJustLedMs;
   Draft draft(cluster_.state(), cluster_.servers().MakePlacer());
   FollowServers(draft);
+  if (draft.has_servers()) empty_replicas_.WantCheck();
   // A report may need the record of its server, which must be the present one.
   if (!draft.has_servers()) {
     for (const auto& one : std::exchange(reports_, {})) {
@@ -114,6 +110,7 @@ void MetaLeader::Work() {
   }
   FollowMembers();
   RescueStranded();
+  empty_replicas_.Work();
 }
 
 bool MetaLeader::has_just_led() const { return cluster_.engine().timers.now() < just_led_until_; }
@@ -164,6 +161,7 @@ void MetaLeader::FollowServers(Draft& draft) {
   fills_not_before_ = cluster_.engine().timers.now() + kFillEveryMs;
   for (const StreamKey& key : state.incomplete()) {
     Assignment stream = *state.Find(key);
+    if (IsStreamLost(cluster_, stream)) continue;
     draft.placer.FillUp(stream);
     draft.Put(std::move(stream));
   }
@@ -174,12 +172,22 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
   ServerRecord server = status.server;
   const ServerId id = server.id();
   const ServerRecord* const before = cluster_.state().FindServer(id);
-  // As in the reference, a removal keeps a name out.
-  const bool is_known = before != nullptr && before->name == server.name;
+  // A removal keeps out the process that is about to be stopped. One that starts later is wanted.
+  const bool was_out = before == nullptr || before->removed_ns != 0;
+  const bool is_known =
+      before != nullptr && before->name == server.name && (!was_out || before->run == server.run);
   server.evacuates = is_known && before->evacuates;
-  server.removed_ns = is_known ? before->removed_ns : 0;
+  // If it was only silent, it hands its replicas over first.
+  server.removed_ns = is_known && cluster_.state().LoadOf(id).streams == 0 ? before->removed_ns : 0;
+  server.joined_revision = before != nullptr ? before->joined_revision : 0;
+  if (was_out && server.removed_ns == 0) server.joined_revision = cluster_.state().revision() + 1;
   if (before != nullptr && *before == server) return;
   draft.SetServer(server);
+  if (was_out) {
+    // A new revision tells the store which streams have waited for it.
+    draft.EditAll([&](const Assignment& stream) { return stream.On(id) != nullptr; },
+                  [](Assignment& stream) { ++stream.revision; });
+  }
   const auto is_forgotten = [&](const Assignment& stream) {
     const Peer* const peer = stream.On(id);
     return stream.in_memory() && peer != nullptr && peer->run != server.run;
@@ -213,11 +221,7 @@ void MetaLeader::Replace(ServerId lost, ServerId now, Draft& draft) {
       return;
     }
     // The volume may only have failed to mount.
-    cluster_.engine().host.Report(
-        base::LogLevel::kError,
-        "JetStream stream '" + stream.key.Label() + "' needs the former store of " + name +
-            ". If that is gone, send $JS.API.STREAM.RESCUE." + stream.key.name +
-            " to go on with what is left, or delete the stream");
+    ReportLostStream(cluster_, stream.key);
   });
 }
 
@@ -327,6 +331,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
     if (stream.peers.empty()) return {10005, "no suitable peers for placement"};
   }
   placer.Reseed(stream, NewGroupId(), seed);
+  if (seed == 0 && !of_survivors) stream.redeclared_ns = cluster_.engine().now();
   stream.awaits_copies = is_unasked_with_files || (needed != 0 && stream.peers.size() > 1);
   cluster_.engine().host.Report(
       base::LogLevel::kWarning,
@@ -338,6 +343,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
 }
 
 void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& streams) {
+  empty_replicas_.WantCheck();
   for (Assignment& stream : streams) {
     const auto may_vote = [&](MemberId member) {
       const ServerId id = raft::ServerOf(member);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "jetstream/api_error.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/placement.h"
@@ -61,6 +62,7 @@ class MetaLeader {
   void FollowMembers();
 
   Cluster& cluster_;
+  EmptyReplicas empty_replicas_{cluster_};
   std::vector<std::pair<ServerId, Report>> reports_;
   uint64_t just_led_until_ = 0;
   uint64_t fills_not_before_ = 0;

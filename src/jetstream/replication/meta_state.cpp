@@ -65,10 +65,13 @@ const ServerRecord* MetaState::FindServer(ServerId id) const {
 }
 
 const ServerRecord* MetaState::FindServer(std::string_view name) const {
+  const ServerRecord* removed = nullptr;
   for (const auto& [id, server] : servers_) {
-    if (server.name == name || PeerId(server.name) == name) return &server;
+    if (server.name != name && PeerId(server.name) != name) continue;
+    if (server.removed_ns == 0) return &server;
+    removed = &server;
   }
-  return nullptr;
+  return removed;
 }
 
 std::string MetaState::NameOf(ServerId id) const {
@@ -116,7 +119,7 @@ void MetaState::Apply(const MetaDelta& delta) {
   for (const std::shared_ptr<const Assignment>& stream : delta.streams) {
     Remove(stream->key);
     Count(*stream, 1);
-    if (keeps_catalogs) CatalogOf(stream->key.account).List(stream->config, stream->created_ns);
+    if (keeps_catalogs) CatalogOf(stream->key.account).List(stream->config, stream->declared_ns());
     if (stream->is_stranded()) stranded_.insert(stream->key);
     if (std::ssize(stream->peers) < stream->config.replicas) incomplete_.insert(stream->key);
     streams_[stream->key] = stream;

@@ -47,9 +47,10 @@ struct ServerRecord {
   std::vector<std::string> tags;
   int64_t max_memory_bytes = 0;
   int64_t max_store_bytes = 0;
-  bool evacuates = false;   // it is removed when it has no replica any more
-  int64_t removed_ns = 0;   // the record stays for a while, to keep the server out
-  bool has_queues = false;  // order per key and dead letters; 0.1.0 lacks them
+  bool evacuates = false;        // it is removed when it has no replica any more
+  int64_t removed_ns = 0;        // the record stays for a while, to keep the server out
+  bool has_queues = false;       // order per key and dead letters; 0.1.0 lacks them
+  uint64_t joined_revision = 0;  // when its store last became a member; 0.2.0 drops it
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -65,6 +66,7 @@ struct ServerRecord {
     field("evacuates", self.evacuates);
     field("removed", self.removed_ns);
     field("has_queues", self.has_queues);
+    field.Optional("joined", self.joined_revision);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };
@@ -127,8 +129,12 @@ struct Assignment {
   bool awaits_copies = false;
   // The latest ones, whose consumers its leader deletes if it still has them.
   std::vector<FormerFollower> former_followers = {};
+  // When it began again without its messages. Clients see this as its creation, so that sources
+  // begin again too. 0.2.0 drops it.
+  int64_t redeclared_ns = 0;
 
   bool in_memory() const { return config.storage == Storage::kMemory; }
+  int64_t declared_ns() const { return redeclared_ns != 0 ? redeclared_ns : created_ns; }
   /// Among peers and leaving; null: it has no replica.
   const Peer* On(ServerId server) const;
   std::vector<ServerId> Servers() const;
@@ -161,6 +167,7 @@ struct Assignment {
     field("replaced_stores", self.replaced_stores);
     field("awaits_copies", self.awaits_copies);
     field("former_followers", self.former_followers);
+    field.Optional("redeclared", self.redeclared_ns);
   }
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };
@@ -230,7 +237,7 @@ class MetaState {
   /// Null if there is none, here and in the next three.
   std::shared_ptr<const Assignment> Find(const StreamKey& key) const;
   const ServerRecord* FindServer(ServerId id) const;
-  /// By its name or its PeerId().
+  /// By its name or its PeerId(). A removed one comes last.
   const ServerRecord* FindServer(std::string_view name) const;
   std::string NameOf(ServerId id) const;
   ServerLoad LoadOf(ServerId id) const;

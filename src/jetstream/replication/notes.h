@@ -79,6 +79,19 @@ struct AccountUsage {
   }
 };
 
+/// That of a server which is not removed.
+struct Store {
+  using IsObject = void;
+  ServerId id = 0;
+  uint64_t joined_revision = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("id", self.id);
+    field("joined", self.joined_revision);
+  }
+};
+
 /// To all, twice a second. The meta leader enters a server by it.
 struct Status {
   using IsObject = void;
@@ -95,9 +108,10 @@ struct Status {
   int64_t used_memory_bytes = 0;
   int64_t used_store_bytes = 0;
   bool disk_is_full = false;
-  bool lets_all_vote = false;    // as the meta leader; 0.1.0 stops at five voters
-  uint64_t stream_shards = 0;    // 0.1.0 has one, and does not say
-  bool takes_transfers = false;  // and recorded pull requests; 0.1.0 does not
+  bool lets_all_vote = false;      // as the meta leader; 0.1.0 stops at five voters
+  uint64_t stream_shards = 0;      // 0.1.0 has one, and does not say
+  bool takes_transfers = false;    // and recorded pull requests; 0.1.0 does not
+  std::vector<Store> stores = {};  // as of `meta_revision`; 0.2.0 does not say
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -121,6 +135,7 @@ struct Status {
     field("lets_all_vote", self.lets_all_vote);
     field("stream_shards", self.stream_shards);
     field("takes_transfers", self.takes_transfers);
+    field("stores", self.stores);
   }
 };
 

@@ -51,7 +51,7 @@ void Replica::Report(base::LogLevel level, const std::string& text) const {
 }
 
 void Replica::List() {
-  strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->created_ns());
+  strand_.engine.directory.CatalogOf(key_.account).List(store_->config(), store_->declared_ns());
 }
 
 void Replica::OpenGroup(std::optional<std::string_view> exported) {
@@ -122,6 +122,7 @@ uint64_t Replica::LastLoggedSequence() const {
 std::string Replica::Unfitness() const {
   if (!cluster_.is_ready()) return "waits for the first stream shard";
   if (awaits_rescued_meta()) return "waits for the state of the rescued meta group";
+  if (cluster_.rejoin().is_outside()) return "waits for this server to join the cluster again";
   if (!group_->failure().empty()) return "has lost its log: " + group_->failure();
   if (is_malformed_) return "has an entry that this release cannot read";
   if (!files.failure().empty()) return "cannot use its files: " + files.failure();
@@ -213,9 +214,10 @@ void Replica::Commit() {
 
 // Copies, changes of members and hand-overs take a log that has only committed entries.
 void Replica::Maintain() {
+  if (leads()) leadership.EndPullsAtShutdown();
   const bool follows_members = now() >= members.due() && !outgoing.is_active();
   if (leads() && (sender.has_requests() || follows_members || succession.is_wanted()))
-    leadership.Flush();
+    leadership.FlushAtEndOfTurn();
   if (strand_.engine.closes) return;
   sender.ServeAll();
   if (leads() && follows_members && !has_pending()) members.Follow();
@@ -285,7 +287,7 @@ bool Replica::MoveAside(const std::string& directory) {
   receiver.End();
   store::Disk& disk = *strand_.disk;
   StreamFiles& own = *store_->files();
-  StreamRecord plain = {key_.account, store_->created_ns(), store_->config()};
+  StreamRecord plain = {key_.account, store_->declared_ns(), store_->config()};
   plain.config.replicas = 1;
   // It has no consumers, so no other retention would keep its messages.
   plain.config.retention = Retention::kLimits;

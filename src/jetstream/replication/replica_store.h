@@ -48,6 +48,10 @@ class ReplicaStore final : private EntryReader {
 
   const StreamConfig& config() const { return config_; }
   int64_t created_ns() const { return created_ns_; }
+  /// What clients see as its creation.
+  int64_t declared_ns() const {
+    return head_.redeclared_ns != 0 ? head_.redeclared_ns : created_ns_;
+  }
   /// Without the consumers and the sources. Changes last from the next Save() on.
   ReplicaRecord& head() { return head_; }
   const ReplicaRecord& head() const { return head_; }

@@ -88,6 +88,15 @@ class ReplicaSync {
     return head;
   }
 
+  // Whether this store was removed or replaced while it had these files.
+  bool WasGivenUp(const Replica& replica, bool is_same) const {
+    const ServerRecord* const own = cluster_.state().FindServer(cluster_.self());
+    return replica.store().files() != nullptr &&
+           (own == nullptr || own->removed_ns != 0 ||
+            own->joined_revision > replica.store().head().revision ||
+            (is_same && std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0));
+  }
+
   Synced FollowWith(Replica& replica) {
     const ReplicaRecord& head = replica.store().head();
     const GroupId meta_group = cluster_.shared_meta().view().group;
@@ -97,9 +106,10 @@ class ReplicaSync {
     }
     const bool is_same =
         assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
-    if (is_same && replica.store().files() != nullptr &&
-        std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0) {
-      if (assignment_->group != head.member.group && !IsSeed() && replica.LastLoggedSequence() > 0)
+    const bool was_given_up = WasGivenUp(replica, is_same);
+    const bool has_messages = replica.LastLoggedSequence() > 0;
+    if (is_same && was_given_up) {
+      if (assignment_->group != head.member.group && !IsSeed() && has_messages)
         return MoveAside(replica);
       if (peer_ == nullptr && assignment_->has_lost_quorum()) return Synced::kLater;
     }
@@ -113,8 +123,12 @@ class ReplicaSync {
                                             key_.Label() + "', so it stays as it is");
       return Synced::kLater;
     }
-    const bool begins_anew =
-        is_same && IsFirst() && !assignment_->seeded && assignment_->group != head.member.group;
+    // Whoever has deleted the stream may have seen only the empty one in its place.
+    if (!is_same && was_given_up && has_messages && !replica.has_other_voters())
+      return MoveAside(replica);
+    const bool begins_anew = is_same && assignment_->group != head.member.group &&
+                             ((IsFirst() && !assignment_->seeded) ||
+                              assignment_->config.storage != replica.store().config().storage);
     if (!is_same || peer_ == nullptr || begins_anew) {
       if (!replica.Remove(!is_same)) return Failed("remove");
       strand_.DropReplica();
@@ -130,6 +144,9 @@ class ReplicaSync {
       cluster_.notes().SendToMetaLeader(note::Lost{key_, peer_->member, true});
       return Synced::kLater;
     }
+    // The stream has waited for this store, so a later deletion means these messages.
+    if (was_given_up)
+      replica.store().head().revision = std::max(head.revision, assignment_->revision);
     replica.OnAssignment(meta_group);
     return Synced::kDone;
   }
@@ -138,7 +155,7 @@ class ReplicaSync {
   Synced MoveAside(Replica& replica) {
     if (!replica.MoveAside("replaced")) return Failed("set aside");
     replica.Report(base::LogLevel::kError,
-                   "was rescued without this store, whose messages up to sequence " +
+                   "has gone on without this store, whose messages up to sequence " +
                        std::to_string(replica.store().head().totals.last_sequence) +
                        " are now in martlet/replaced/" + replica.store().files()->id() +
                        ". To read them, move that into martlet/streams of a stopped single server");
@@ -172,7 +189,9 @@ class ReplicaSync {
     auto store = std::make_unique<ReplicaStore>(
         strand_,
         StreamRecord{key_.account, assignment_->created_ns, assignment_->config,
-                     Named({.config_version = 1, .is_blank = true})},
+                     Named({.config_version = 1,
+                            .is_blank = true,
+                            .redeclared_ns = assignment_->redeclared_ns})},
         std::move(files));
     store->head().totals = LogTotals::Of(store->log()->state());
     if (store->files() != nullptr && (!store->files()->Make() || !store->Save(true))) {

@@ -103,6 +103,7 @@ void ServerRoster::FollowReachable(const std::vector<ServerId>& servers) {
            cluster_.state().FindServer(one.first) == nullptr;
   });
   if (cluster_.is_started()) UpdateNode();
+  if (cluster_.stops()) cluster_.replicas().PokeAll();
   engine_.awaiting.WakeAll();
 }
 
@@ -122,6 +123,8 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
   if (cluster_.team().is_first()) cluster_.meta().OnGroupSeen(now.meta_group);
+  cluster_.rejoin().Update();
+  if (cluster_.stops() && now.hands_over && !before.hands_over) cluster_.replicas().PokeAll();
   if (from == cluster_.self() &&
       (before.cut_off != now.cut_off || before.disk_is_full != now.disk_is_full)) {
     for (const auto& [key, replica] : cluster_.replicas().all()) {

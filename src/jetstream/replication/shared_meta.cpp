@@ -66,7 +66,10 @@ void SharedMeta::Follow(const MetaDelta& delta) {
     if (!has_servers && cluster_.Owns(stream->key)) cluster_.new_replicas().OnAssignment(*stream);
   }
   cluster_.state().Apply(delta);
-  if (has_servers) cluster_.servers().UpdateNode();
+  if (has_servers) {
+    cluster_.servers().UpdateNode();
+    cluster_.rejoin().Update();
+  }
   for (const StreamKey& key : delta.removed_streams) cluster_.syncs().OnAssignmentChanged(key);
   for (const auto& stream : delta.streams) cluster_.syncs().OnAssignmentChanged(stream->key);
 }
@@ -74,6 +77,7 @@ void SharedMeta::Follow(const MetaDelta& delta) {
 void SharedMeta::OnView(const MetaView& view) {
   const MetaView before = std::exchange(view_, view);
   if (view.group != before.group || view.has_state != before.has_state) {
+    cluster_.rejoin().Update();
     cluster_.status().MarkOutdated();
     cluster_.replicas().PokeAll();
   }

@@ -86,6 +86,9 @@ void StatusReporter::SendStatus() {
       .stream_shards = engine_.directory.shards(),
       .takes_transfers = true};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
+  for (const auto& [id, server] : cluster_.state().servers()) {
+    if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});
+  }
   const std::string bytes = WriteNote(status);
   for (const ServerId id : cluster_.servers().Reachable()) cluster_.node().SendNote(id, bytes);
   status.usage.clear();

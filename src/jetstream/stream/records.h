@@ -186,7 +186,8 @@ struct ReplicaRecord {
   LogTotals totals = {};
   std::vector<ConsumerRecord> consumers = {};
   std::vector<SourceRecord> sources = {};
-  bool is_blank = false;  // no entry has changed it since it was made
+  bool is_blank = false;      // no entry has changed it since it was made
+  int64_t redeclared_ns = 0;  // see Assignment
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -199,6 +200,7 @@ struct ReplicaRecord {
     field("consumers", self.consumers);
     field("sources", self.sources);
     field("is_blank", self.is_blank);
+    field.Optional("redeclared", self.redeclared_ns);
   }
 };
 

@@ -234,7 +234,7 @@ def test_a_stream_whose_only_store_is_wiped_waits(new_cluster, way_out):
     holder.start()
     wait_for(lambda: any("$JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.members), "the advice")
     cluster.wait_until_healthy()
-    assert error_code(app.once("$JS.API.STREAM.INFO.S").json()) == 10118
+    assert error_code(app.once("$JS.API.STREAM.INFO.S").json()) == 10059
     if way_out == "rescue":
         assert app.change("STREAM.RESCUE.S")["success"]
         sent = {}

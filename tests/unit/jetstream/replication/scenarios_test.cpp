@@ -338,7 +338,7 @@ TEST_F(Scenario, TheOnlyReplicaSurvivesAStartWithoutItsVolume) {
   holder.Wipe();
   holder.Start();
   world_.Pass(10'000);
-  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("err_code"), 10118);
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("err_code"), 10059);
   Stop(holder);
   holder.disk = std::move(volume);
   holder.id = id;

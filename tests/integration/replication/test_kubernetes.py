@@ -1,0 +1,120 @@
+"""What a StatefulSet does to a cluster: it shrinks, grows, replaces volumes, and stops all pods at once."""
+import contextlib
+import shutil
+
+from harness import wait_for
+from mqtt_wire import Device
+from replicated import accounts
+from roaming_client import error_code
+
+NOT_FOUND = {"code": 404, "err_code": 10059, "description": "stream not found"}
+
+
+def wait_until_lost(app, stream):
+    wait_for(lambda: app.try_api("STREAM.INFO." + stream).get("error") == NOT_FOUND, f"{stream} is not found")
+
+
+def test_five_pods_become_three_and_five_again(new_cluster):
+    cluster = new_cluster([{}, {}, {"tags": ["three"]}, *[{"tags": ["three", "two"]}] * 2])
+    app, keeper, leavers = cluster.app, cluster.members[2], cluster.members[3:]
+    sent = {}
+    for name, replicas in {"ONE": 1, "WAITS": 1, "TWO": 2, "THREE": 3}.items():
+        app.add_stream(name, replicas, placement={"tags": ["three" if replicas == 3 else "two"]})
+        app.update(name, placement=None)
+        sent[name] = app.fill(name, 3)
+    cluster.lead_on("THREE", keeper)
+    for member in leavers:
+        member.kill()
+    for member in leavers:
+        cluster.meta_leader()
+        cluster.system.change("SERVER.REMOVE", peer=member.name)
+    for name in ("ONE", "WAITS", "TWO"):
+        wait_until_lost(app, name)
+
+    # Only the server that holds the rest of a stream fails its probe.
+    wait_for(lambda: "send $JS.API.STREAM.RESCUE.THREE to go on" in keeper.get("/healthz").body, "the cure")
+    first = cluster.members[0]
+    first.end()
+    first.start()
+    wait_for(lambda: all(one.get("/healthz").status == 200 for one in cluster.members[:2]), "the other probes")
+    wait_for(lambda: "error" not in app.try_api("STREAM.RESCUE.THREE"), "the rescue")
+    cluster.wait_until_healthy()
+    for name, replicas in {"ONE": 1, "TWO": 2}.items():
+        assert app.add_stream(name, replicas)["state"]["messages"] == 0
+        sent[name] = app.fill(name, 1)
+
+    # One returns on its volume, and one on a copy of it.
+    leavers[0].store.rename(leavers[0].dir + "/before")
+    shutil.copytree(leavers[0].dir + "/before", leavers[0].store)
+    cluster.revive()
+    wait_for(lambda: sum(len(list(one.store.glob("martlet/replaced/*"))) for one in leavers) == 5, "the former copies")
+    for name, messages in sent.items():
+        cluster.check_copy(name, messages | app.fill(name, 1))
+
+
+def test_a_rolling_update_without_volumes(new_cluster):
+    cluster = new_cluster(top=accounts() + "mqtt { listen: 127.0.0.1:-1, stream_replicas: 1 }\n")
+    app = cluster.app
+
+    def declare_and_use():
+        app.add_stream("ONE", 1)
+        app.add_stream("KV_b", 1, subjects=["$KV.b.>"], max_msgs_per_subject=1, allow_direct=True)
+        assert error_code(app.try_api("CONSUMER.INFO.ONE.c")) == 10014
+        app.add_consumer("ONE", "c")
+        assert app.put("ONE.a") == app.pull("ONE", "c", 1)[0].sequence == app.put("$KV.b.key", "value") == 1
+        assert app.request("$JS.API.DIRECT.GET.KV_b.$KV.b.key").body == b"value"
+
+    def use_mqtt(name):
+        with contextlib.closing(Device(cluster.members[0])) as device:
+            assert device.connect(name, clean=False, user="app", password="app") == 0
+            device.subscribe(name, 2)
+            device.publish(name, b"on", 2, retain=True)
+            assert device.message().payload == b"on"
+
+    app.add_stream("THREE")
+    app.add_stream("LOSSES", subjects=["$JS.EVENT.ADVISORY.STREAM.DATA_LOST.ONE"])
+    sent = app.fill("THREE", 3)
+    declare_and_use()
+    use_mqtt("before")
+    for member in cluster.members:
+        member.end()
+        member.wipe()
+        cluster.revive()
+        cluster.peers("THREE")
+        cluster.peers("LOSSES")
+        use_mqtt("after-" + member.name)
+    for name in ("ONE", "KV_b"):
+        wait_until_lost(app, name)
+    declare_and_use()
+    app.wait_for_count("LOSSES", 1)
+    assert any("[ERR] JetStream stream 'APP > ONE' was declared again" in one.log() for one in cluster.members)
+    cluster.check_copy("THREE", sent)
+
+
+def test_all_pods_stop_and_return_under_another_cluster_name(new_cluster):
+    cluster = new_cluster()
+    cluster.app.add_stream("ONE", 1)
+    sent = cluster.app.fill("ONE", 3)
+    cluster.app.add_stream("S")
+    cluster.app.add_consumer("S", "c")
+    followers, leader = cluster.followers("S"), cluster.leader("S")
+    worker = cluster.client(leader)
+    pull = worker.send("$JS.API.CONSUMER.MSG.NEXT.S.c", "1")
+    wait_for(lambda: worker.consumer("S", "c")["num_waiting"] == 1, "the pull waits")
+    for member in (*followers, leader):
+        member.process.terminate()
+    assert worker.next(pull).status == "409 Server Shutdown"
+    for member in cluster.members:
+        member.wait()
+        member.configure(member.base.replace("name: C,", "name: D,") + accounts())
+    cluster.revive()
+    assert cluster.app.update("ONE", num_replicas=3)["cluster"]["name"] == "D"
+    cluster.check_copies("ONE", sent)
+
+
+def test_the_only_peer_of_a_cluster_without_replicas_stays(new_cluster):
+    cluster = new_cluster([{}, {"jetstream": None}])
+    cluster.app.add_stream("S", 1)
+    for stream, peer, code in (("S", "n1", 10075), ("S", "n2", 10040), ("T", "n1", 10059), ("S", "", 10003)):
+        assert error_code(cluster.app.try_api("STREAM.PEER.REMOVE." + stream, peer=peer)) == code
+    assert cluster.app.put("S.a") == 1
