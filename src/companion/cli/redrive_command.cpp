@@ -96,6 +96,8 @@ void AddRedriveCommand(CLI::App& stream, Program& program, const std::string& do
   command.add_flag(
       "--any-origin", options.takes_any_origin,
       "Also send to a stream that was restored or created again since the message died");
+  command.add_flag("--via-source", options.uses_sources,
+                   "Send what came through a mirror or source to the stream that first stored it");
   AddDuration(command, "--wait", flags->wait, "How long to wait for a server or a leader (30s)");
   command.callback([&program, &domain, flags, from] {
     flags->has_source = from->count() > 0;

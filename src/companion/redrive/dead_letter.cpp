@@ -60,6 +60,15 @@ bool IsStreamName(std::string_view name) {
          name.find_first_of(".*>/\\") == name.npos;
 }
 
+absl::Status CheckSubject(std::string_view subject) {
+  if (subject.size() > kSubjectBytesMax || HasBlankOrControl(subject) ||
+      !subject::IsValidLiteral(subject)) {
+    return absl::InvalidArgumentError("Nats-Subject is not a literal subject");
+  }
+  if (IsReserved(subject)) return absl::InvalidArgumentError("the subject is reserved");
+  return absl::OkStatus();
+}
+
 absl::StatusOr<DeadLetter> ReadDeadLetter(std::string_view holder, const Copy& copy) {
   DeadLetter letter;
   if (!SplitHeaders(copy.headers, letter)) {
@@ -75,11 +84,7 @@ absl::StatusOr<DeadLetter> ReadDeadLetter(std::string_view holder, const Copy& c
   if (letter.stream == holder) {
     return absl::InvalidArgumentError("the origin is the dead-letter stream itself");
   }
-  if (letter.subject.size() > kSubjectBytesMax || HasBlankOrControl(letter.subject) ||
-      !subject::IsValidLiteral(letter.subject)) {
-    return absl::InvalidArgumentError("Nats-Subject is not a literal subject");
-  }
-  if (IsReserved(letter.subject)) return absl::InvalidArgumentError("the subject is reserved");
+  if (absl::Status usable = CheckSubject(letter.subject); !usable.ok()) return usable;
   if (copy.subject.starts_with(kCopyPrefix) &&
       copy.subject.substr(kCopyPrefix.size()) !=
           letter.stream + "." + letter.consumer + "." + letter.subject) {

@@ -31,9 +31,12 @@ struct DeadLetter {
 /// Whether `name` can be that of a stream, and so be one token of a request's subject.
 bool IsStreamName(std::string_view name);
 
+/// Whether the subject is literal and has no meaning to a server.
+absl::Status CheckSubject(std::string_view subject);
+
 /// `holder` is the name of the dead-letter stream. The id depends only on it and on the copy.
 ///
-/// The subject is literal and has no meaning to a server. All headers that begin with `Nats-` or
+/// The subject passes CheckSubject(). All headers that begin with `Nats-` or
 /// `Martlet-` are dropped, so that those which later servers will obey are covered too.
 ///
 /// Errors: why the copy must not be published. The text is the same for all copies with that fault.

@@ -4,6 +4,7 @@ redrive_lib = static_library('redrive',
   'dead_letter.cpp',
   'origin.cpp',
   'redrive.cpp',
+  'renaming.cpp',
   'tally.cpp',
   override_options: cold_options,
   dependencies: [precompiled_dep, client_dep, subject_dep])

@@ -11,13 +11,14 @@ namespace {
 
 // What a file store counts for a message with headers, besides its texts.
 constexpr size_t kRecordBytes = 34;
+// A generous guess for `Nats-Stream-Source`, besides its three subjects.
+constexpr int64_t kSourceHeaderBytes = 400;
 
 // Empty if nothing is in the way.
 std::string ObstacleIn(const Answer& info) {
   if (info.error == kStreamNotFound) return "does not exist";
   if (!info.status.ok()) return "cannot be examined: " + std::string(info.status.message());
   const client::Members& stream = info.body;
-  if (!stream.Text("config.mirror.name").empty()) return "is a mirror";
   if (stream.IsTrue("config.sealed")) return "is sealed";
   if (stream.IsTrue("config.no_ack")) return "does not acknowledge messages";
   if (stream.Text("config.retention") == "interest" && stream.Number("state.consumer_count") == 0) {
@@ -26,11 +27,10 @@ std::string ObstacleIn(const Answer& info) {
   return {};
 }
 
-std::string TransformedBy(const client::Members& stream) {
-  const std::string_view destination = stream.Text("config.subject_transform.dest");
-  std::string_view source = stream.Text("config.subject_transform.src");
-  if (source.empty()) source = ">";
-  return destination.empty() || destination == source ? "" : std::string(source);
+bool AnyMatches(const std::vector<std::string>& filters, const std::string& literal) {
+  return std::ranges::any_of(filters, [&](const std::string& filter) {
+    return !filter.empty() && subject::Matches(filter, literal);
+  });
 }
 
 }  // namespace
@@ -47,7 +47,16 @@ void Origin::Update(const Answer& info) {
   last_sequence_ = stream.Number("state.last_seq");
   max_msg_size_ = stream.Number("config.max_msg_size");
   subjects_ = stream.List("config.subjects");
-  transformed_ = TransformedBy(stream);
+  renaming_ = {};
+  renaming_.Add(stream.Text("config.subject_transform.src"),
+                stream.Text("config.subject_transform.dest"));
+  sources_.clear();
+  has_external_ = false;
+  is_mirror_ = !stream.Text("config.mirror.name").empty();
+  if (is_mirror_) AddSource(stream, "config.mirror.");
+  for (const std::string& text : stream.List("config.sources")) {
+    if (const auto source = client::Members::Read(text); source.ok()) AddSource(*source, "");
+  }
   wanted_.reset();
   if (stream.Text("config.retention") == "interest") {
     wanted_.emplace();
@@ -58,8 +67,27 @@ void Origin::Update(const Answer& info) {
   // Such a stream is always at its limit, and is meant to drop its history. It must only not drop
   // what this redrive has sent. In a queue, the oldest message is unfinished work.
   if (stream.Text("config.retention") == "limits" && stream.Text("config.discard") == "old") return;
-  messages_.used = std::max<int64_t>(stream.Number("state.messages"), 0);
-  bytes_.used = std::max<int64_t>(stream.Number("state.bytes"), 0);
+  messages_.used =
+      std::max<int64_t>(stream.Number("state.messages"), awaits_sourced_ ? messages_.used : 0);
+  bytes_.used = std::max<int64_t>(stream.Number("state.bytes"), awaits_sourced_ ? bytes_.used : 0);
+}
+
+void Origin::AddSource(const client::Members& members, const std::string& prefix) {
+  Source source = {.name = std::string(members.Text(prefix + "name"))};
+  const bool is_external = !members.Text(prefix + "external.api").empty();
+  has_external_ |= is_external;
+  if (is_external || !IsStreamName(source.name)) return;
+  const auto add_filter = [&](std::string_view one) {
+    source.filters.emplace_back(one.empty() ? ">" : one);
+  };
+  for (const std::string& text : members.List(prefix + "subject_transforms")) {
+    const absl::StatusOr<client::Members> transform = client::Members::Read(text);
+    if (!transform.ok()) return;
+    add_filter(transform->Text("src"));
+    source.renaming.Add(transform->Text("src"), transform->Text("dest"));
+  }
+  if (source.filters.empty()) add_filter(members.Text(prefix + "filter_subject"));
+  sources_.push_back(std::move(source));
 }
 
 void Origin::AddConsumers(const Answer& page) {
@@ -83,29 +111,61 @@ void Origin::AddConsumers(const Answer& page) {
     next_consumer_.reset();
 }
 
-absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
+absl::Status Origin::CheckIdentity(const std::string& created) const {
   if (!obstacle_.ok()) return obstacle_;
-  if (!letter.stream_created.empty() && letter.stream_created != created_) {
+  if (!created.empty() && created != created_) {
     return Because(
         "is not the one that the copy came from; --from reaches copies in another account or "
         "domain, and --any-origin accepts a stream that was restored or created again");
   }
-  const auto matches = [&](const std::string& filter) {
-    return !filter.empty() && subject::Matches(filter, letter.subject);
-  };
-  if (std::ranges::none_of(subjects_, matches)) return Because("does not listen on the subject");
-  // The copy has the subject as it was stored, and the one that was published is not known.
-  if (matches(transformed_)) return Because("would transform the subject again");
-  if (wanted_ && std::ranges::none_of(*wanted_, matches))
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> Origin::PublishSubject(const std::string& stored) const {
+  if (is_mirror_) return Because("is a mirror");
+  for (const std::string& original : renaming_.Undo(stored)) {
+    if (!AnyMatches(subjects_, original)) continue;
+    if (absl::Status usable = CheckSubject(original); !usable.ok()) return usable;
+    return original;
+  }
+  if (has_external_) return Because("does not listen on the subject, and has an external source");
+  return Because(renaming_.empty() || subjects_.empty()
+                     ? "does not listen on the subject"
+                     : "has a transform that cannot be undone for the subject");
+}
+
+std::vector<std::string> Origin::SourceNames() const {
+  std::vector<std::string> names(sources_.size());
+  std::ranges::transform(sources_, names.begin(), &Source::name);
+  return names;
+}
+
+std::vector<Hop> Origin::SourcesOf(const std::string& stored) const {
+  std::vector<Hop> hops;
+  for (const std::string& arrived : renaming_.Undo(stored)) {
+    for (const Source& source : sources_) {
+      for (const std::string& original : source.renaming.Undo(arrived)) {
+        if (AnyMatches(source.filters, original)) hops.push_back({source.name, original});
+      }
+    }
+  }
+  return hops;
+}
+
+absl::Status Origin::Admit(const std::string& stored, size_t payload_bytes, bool is_sourced) {
+  if (!obstacle_.ok()) return obstacle_;
+  if (wanted_ && !AnyMatches(*wanted_, stored))
     return Because("has interest retention and no consumer for the subject");
-  const auto size = static_cast<int64_t>(letter.headers.size() + body_bytes);
+  auto size = static_cast<int64_t>(payload_bytes);
   if (max_payload_ > 0 && size > max_payload_)
     return absl::FailedPreconditionError("with its new id the message exceeds max_payload");
+  if (is_sourced && !is_mirror_) size += kSourceHeaderBytes + 3 * std::ssize(stored);
   if (max_msg_size_ > 0 && size > max_msg_size_)
     return Because("has a max_msg_size below that of the message with its new id");
-  const int64_t bytes = size + static_cast<int64_t>(kRecordBytes + letter.subject.size());
+  const int64_t bytes = size + static_cast<int64_t>(kRecordBytes + stored.size());
   if (bytes_.max > 0 && bytes > bytes_.max) return Because("is smaller than the message");
   if (!messages_.Allows(1) || !bytes_.Allows(bytes)) return obstacle_ = Because("is full");
+  awaits_sourced_ |= is_sourced;
   ++messages_.used;
   bytes_.used += bytes;
   return absl::OkStatus();
@@ -113,6 +173,9 @@ absl::Status Origin::Admit(const DeadLetter& letter, size_t body_bytes) {
 
 absl::StatusOr<const Answer*> Origin::FindAck(const std::vector<Answer>& answers,
                                               const Answer& info) const {
+  if (info.error == kStreamNotFound) return Because("was deleted during the redrive");
+  if (info.status.ok() && info.body.Text("created") != created_)
+    return Because("was deleted and created again during the redrive");
   const auto is_refusal = [](const Answer& one) { return !one.status.ok(); };
   if (const auto refusal = std::ranges::find_if(answers, is_refusal); refusal != answers.end()) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -120,6 +183,7 @@ absl::StatusOr<const Answer*> Origin::FindAck(const std::vector<Answer>& answers
                                                  : "one of several streams on its subject refused",
         ": ", refusal->status.message()));
   }
+  if (!info.status.ok()) return Because(ObstacleIn(info));
   for (const Answer& ack : answers) {
     const int64_t sequence = ack.body.Number("seq");
     if (ack.body.Text("stream") == name_ && ack.body.Text("domain") == domain_ &&

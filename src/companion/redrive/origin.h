@@ -12,8 +12,15 @@
 
 #include "companion/redrive/answer.h"
 #include "companion/redrive/dead_letter.h"
+#include "companion/redrive/renaming.h"
 
 namespace martlet::redrive {
+
+/// A message as one stream stores it.
+struct Hop {
+  std::string stream;
+  std::string subject;
+};
 
 /// What one redrive knows about one stream.
 ///
@@ -33,8 +40,17 @@ class Origin {
     return obstacle_.ok() ? next_consumer_ : std::nullopt;
   }
   void AddConsumers(const Answer& page);
-  /// Counts the message against the stream's limits, or returns why it must not be published.
-  absl::Status Admit(const DeadLetter& letter, size_t body_bytes);
+  /// Whether it is usable, and the one that was created at that time. Empty: any will do.
+  absl::Status CheckIdentity(const std::string& created) const;
+  /// What to publish on, so that it stores the message with that subject.
+  absl::StatusOr<std::string> PublishSubject(const std::string& stored) const;
+  /// The streams of its account that it copies, as a mirror or by sources.
+  std::vector<std::string> SourceNames() const;
+  /// The messages of those that it would store with that subject.
+  std::vector<Hop> SourcesOf(const std::string& stored) const;
+  /// Counts a message with so many bytes of headers and body against the stream's limits, or
+  /// returns why it must not be published. `is_sourced`: it comes through another stream.
+  absl::Status Admit(const std::string& stored, size_t payload_bytes, bool is_sourced = false);
 
   /// The ack that shows that this stream has a message, among all answers to it. `info` is an
   /// answer to STREAM.INFO from after them. A namesake in another cluster gives acks that look the
@@ -52,6 +68,13 @@ class Origin {
     bool Allows(int64_t more) const { return max <= 0 || more <= max - used; }
   };
 
+  struct Source {
+    std::string name;
+    std::vector<std::string> filters = {};
+    Renaming renaming = {};
+  };
+
+  void AddSource(const client::Members& members, const std::string& prefix);
   absl::Status Because(const std::string& what) const;
 
   std::string name_;
@@ -62,7 +85,11 @@ class Origin {
   int64_t last_sequence_ = 0;
   int64_t max_msg_size_ = 0;
   std::vector<std::string> subjects_;
-  std::string transformed_;  // the filter of subjects that it changes; empty: none
+  Renaming renaming_;
+  std::vector<Source> sources_;
+  bool is_mirror_ = false;
+  bool has_external_ = false;
+  bool awaits_sourced_ = false;  // its state may lack messages that were admitted
   std::optional<std::vector<std::string>> wanted_;  // filters, with interest retention
   std::optional<int64_t> next_consumer_;
   Limit messages_;

@@ -31,6 +31,10 @@ struct Admitted {
   std::string origin;
 };
 
+// From a message's origin up to the stream to publish to.
+using Path = std::vector<Hop>;
+constexpr size_t kHopsMax = 8;
+
 class Run {
  public:
   Run(Api& holder, Api& origins, const Options& options)
@@ -47,6 +51,10 @@ class Run {
   absl::Status CheckHolder(const Answer& info);
   absl::Status Handle(std::vector<Copy> copies);
   void Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters);
+  std::map<std::string, Answer> AskInfos(const std::set<std::string>& streams, bool waits);
+  absl::StatusOr<Path> FindPath(const DeadLetter& letter) const;
+  /// Returns the stream that is to acknowledge the message, and the subject to publish on.
+  absl::StatusOr<Hop> Admit(const DeadLetter& letter, size_t body_bytes);
   absl::Status Send(const std::vector<Admitted>& admitted, const std::vector<Request>& messages);
   absl::Status Delete(std::vector<uint64_t> sequences);
   absl::Status DeleteOnce(std::vector<uint64_t>& sequences);
@@ -134,21 +142,20 @@ absl::Status Run::Handle(std::vector<Copy> copies) {
   for (size_t i = 0; i < copies.size(); ++i) {
     Copy& copy = copies[i];
     const absl::StatusOr<DeadLetter>& letter = letters[i];
-    const absl::Status verdict = letter.ok()
-                                     ? origins_.at(letter->stream).Admit(*letter, copy.body.size())
-                                     : letter.status();
-    if (!verdict.ok()) {
+    const absl::StatusOr<Hop> target =
+        letter.ok() ? Admit(*letter, copy.body.size()) : letter.status();
+    if (const absl::Status& verdict = target.status(); !verdict.ok()) {
       tally_.Skipped(copy.sequence, std::string(verdict.message()));
       if (!options_.is_dry_run) continue;
       options_.print(absl::StrCat("#", copy.sequence, " stays: ", verdict.message()));
     } else if (options_.is_dry_run) {
-      tally_.Sent(letter->stream, 0, false);
-      options_.print(absl::StrCat("#", copy.sequence, " goes to ", letter->stream, " on ",
-                                  letter->subject, " (", letter->consumer, ", ", letter->reason,
+      tally_.Sent(target->stream, 0, false);
+      options_.print(absl::StrCat("#", copy.sequence, " goes to ", target->stream, " on ",
+                                  target->subject, " (", letter->consumer, ", ", letter->reason,
                                   ")"));
     } else {
-      admitted.push_back({copy.sequence, letter->stream});
-      messages.push_back({.subject = letter->subject,
+      admitted.push_back({copy.sequence, target->stream});
+      messages.push_back({.subject = target->subject,
                           .body = std::move(copy.body),
                           .headers = letter->headers,
                           .is_message = true});
@@ -160,23 +167,89 @@ absl::Status Run::Handle(std::vector<Copy> copies) {
 // Workers make room and operators change subjects, so each batch asks again. In a dry run the
 // answer would lack the messages that were admitted.
 void Run::Examine(const std::vector<absl::StatusOr<DeadLetter>>& letters) {
+  std::set<std::string> seen;
   std::set<std::string> names;
+  const auto want = [&](const std::string& name) {
+    const auto [known, is_new] = origins_.try_emplace(name, name, origin_api_.max_payload());
+    if (seen.insert(name).second && (is_new || (!options_.is_dry_run && known->second.is_usable())))
+      names.insert(name);
+  };
   for (const absl::StatusOr<DeadLetter>& letter : letters) {
-    if (!letter.ok()) continue;
-    const auto [known, is_new] =
-        origins_.try_emplace(letter->stream, letter->stream, origin_api_.max_payload());
-    if (is_new || (!options_.is_dry_run && known->second.is_usable())) names.insert(letter->stream);
+    if (letter.ok()) want(letter->stream);
   }
+  for (size_t hops = 1; !names.empty(); ++hops) {
+    for (const auto& [name, info] : AskInfos(std::exchange(names, {}), true)) {
+      Origin& origin = origins_.at(name);
+      origin.Update(info);
+      ListConsumers(name, origin);
+      if (options_.uses_sources && hops < kHopsMax)
+        std::ranges::for_each(origin.SourceNames(), want);
+    }
+  }
+}
+
+std::map<std::string, Answer> Run::AskInfos(const std::set<std::string>& streams, bool waits) {
   std::vector<Request> requests;
-  requests.reserve(names.size());
-  for (const std::string& name : names)
-    requests.push_back({ApiSubject(options_.origin_domain, "STREAM.INFO", name)});
-  auto name = names.begin();
-  for (const Answer& info : origin_api_.AskAll(requests)) {
-    Origin& origin = origins_.at(*name);
-    origin.Update(info);
-    ListConsumers(*name++, origin);
+  requests.reserve(streams.size());
+  for (const std::string& name : streams) {
+    requests.push_back({.subject = ApiSubject(options_.origin_domain, "STREAM.INFO", name),
+                        .is_repeatable = waits});
   }
+  std::map<std::string, Answer> infos;
+  if (requests.empty()) return infos;
+  auto name = streams.begin();
+  for (Answer& info : origin_api_.AskAll(requests)) infos.emplace(*name++, std::move(info));
+  return infos;
+}
+
+// A copy does not say which source its message came from, so only one may fit.
+absl::StatusOr<Path> Run::FindPath(const DeadLetter& letter) const {
+  constexpr size_t kPathsMax = 4096;
+  const Origin& origin = origins_.at(letter.stream);
+  const absl::Status direct = origin.PublishSubject(letter.subject).status();
+  const auto refuse = [&](const std::string& why) {
+    return absl::FailedPreconditionError(absl::StrCat(direct.message(), "; ", why));
+  };
+  std::vector<Path> paths = {Path{Hop{letter.stream, letter.subject}}};
+  if (direct.ok()) return paths.front();
+  if (origin.SourceNames().empty()) return direct;
+  if (!options_.uses_sources) return refuse("--via-source sends to the stream that it copies");
+  std::vector<Path> found;
+  absl::Status obstacle;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (paths.size() > kPathsMax) return refuse("it has too many sources");
+    const Path path = paths[i];
+    const auto known = origins_.find(path.back().stream);
+    if (known == origins_.end() || known->first == options_.stream) continue;
+    obstacle.Update(known->second.CheckIdentity({}));
+    if (known->second.PublishSubject(path.back().subject).ok()) {
+      found.push_back(path);
+      continue;
+    }
+    for (const Hop& hop : known->second.SourcesOf(path.back().subject)) {
+      if (std::ranges::count(path, hop.stream, &Hop::stream) == 0)
+        paths.emplace_back(path).push_back(hop);
+    }
+  }
+  if (found.size() == 1) return found.front();
+  if (!found.empty()) return refuse("several of its sources fit the subject");
+  return refuse(obstacle.ok() ? "none of its sources fits the subject"
+                              : std::string(obstacle.message()));
+}
+
+absl::StatusOr<Hop> Run::Admit(const DeadLetter& letter, size_t body_bytes) {
+  if (absl::Status same = origins_.at(letter.stream).CheckIdentity(letter.stream_created);
+      !same.ok())
+    return same;
+  const absl::StatusOr<Path> path = FindPath(letter);
+  if (!path.ok()) return path.status();
+  const Hop& first = path->back();
+  for (const Hop& hop : *path) {
+    absl::Status fits = origins_.at(hop.stream)
+                            .Admit(hop.subject, letter.headers.size() + body_bytes, &hop != &first);
+    if (!fits.ok()) return fits;
+  }
+  return Hop{first.stream, *origins_.at(first.stream).PublishSubject(first.subject)};
 }
 
 void Run::ListConsumers(const std::string& stream, Origin& origin) {
@@ -191,22 +264,22 @@ absl::Status Run::Send(const std::vector<Admitted>& admitted,
                        const std::vector<Request>& messages) {
   if (messages.empty()) return absl::OkStatus();
   const std::vector<Answer> acks = origin_api_.AskAll(messages);
+  std::set<std::string> answering;
+  std::set<std::string> silent;
+  for (size_t i = 0; i < acks.size(); ++i)
+    (acks[i].status.ok() ? answering : silent).insert(admitted[i].origin);
   // If a namesake has answered first, the origin's own answer arrives while these are awaited.
-  std::map<std::string, Answer> infos;
-  for (size_t i = 0; i < acks.size(); ++i) {
-    const std::string& origin = admitted[i].origin;
-    if (!acks[i].status.ok() || infos.contains(origin)) continue;
-    infos[origin] =
-        origin_api_.AskAll({{ApiSubject(options_.origin_domain, "STREAM.INFO", origin)}}).front();
-  }
+  std::map<std::string, Answer> infos = AskInfos(answering, true);
+  // The others have had their wait, and may have been deleted.
+  infos.merge(AskInfos(silent, false));
   std::vector<std::vector<Answer>> answers = origin_api_.TakeFurtherAnswers();
   std::vector<uint64_t> stored;
   absl::Status unanswered;
   for (size_t i = 0; i < acks.size(); ++i) {
     const auto& [sequence, origin] = admitted[i];
-    const Answer& info = infos[origin];
+    const Answer& info = infos.at(origin);
     if (const absl::Status& status = acks[i].status.ok() ? info.status : acks[i].status;
-        absl::IsUnavailable(status)) {
+        absl::IsUnavailable(status) && info.error != kStreamNotFound) {
       unanswered.Update(Within(absl::StrCat("stream ", origin, " has not acknowledged #", sequence,
                                             "; run the command again"),
                                status));

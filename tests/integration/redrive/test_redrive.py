@@ -126,7 +126,7 @@ def test_planted_copies_reach_only_streams_that_listen(app, redrive):
     bury(app, "service.pay")
     bury(app, "service.pay", stream="GONE")
     bury(app, "S.a", stream="MIRROR")
-    bury(app, "T.new.a", stream="T")
+    bury(app, "T.old.a", stream="T")
     bury(app, "FULL.a", stream="FULL")
     bury(app, "SMALL.a", stream="SMALL")
     app.put("$DLQ.S.work.S.mine", "", copy_of("S.theirs")[1])
@@ -136,15 +136,55 @@ def test_planted_copies_reach_only_streams_that_listen(app, redrive):
         "Sent 1 to S",
         "Skipped 1 (#6): stream FULL is full",
         "Skipped 1 (#3): stream GONE does not exist",
-        "Skipped 1 (#4): stream MIRROR is a mirror",
+        "Skipped 1 (#4): stream MIRROR is a mirror; --via-source sends to the stream that it copies",
         "Skipped 1 (#2): stream S does not listen on the subject",
         "Skipped 1 (#7): stream SMALL has a max_msg_size below that of the message with its new id",
-        "Skipped 1 (#5): stream T would transform the subject again",
+        "Skipped 1 (#5): stream T has a transform that cannot be undone for the subject",
         "Skipped 1 (#8): the headers disagree with the $DLQ subject",
         "Skipped 1 (#1): the subject is reserved",
         "1 sent, 1 deleted, 8 skipped"])
     app.publish("service.end")
     assert (app.next(watched).subject, bodies(app)) == ("service.end", encoded("kept", "new"))
+
+
+@pytest.mark.parametrize("config, published, stored", [
+    ({"subjects": ["in.*.*"], "subject_transform": {"src": "in.*.*", "dest": "job.$2.$1"}}, "in.a.b", "job.b.a"),
+    ({"sources": [{"name": "OTHER"}, {"name": "S", "filter_subject": "S.a"}], "retention": "workqueue"}, "S.a", "S.a"),
+    ({"mirror": {"name": "S"}}, "S.a", "S.a"),
+    ({"sources": [{"name": "MIDDLE", "subject_transforms": [{"src": "S.*", "dest": "job.$1"}]}],
+      "subject_transform": {"src": ">", "dest": "all.>"}}, "S.a", "all.job.a")])
+def test_a_message_returns_the_way_that_it_came(app, redrive, config, published, stored):
+    app.add_stream("OTHER", 1)
+    app.add_stream("MIDDLE", 1, sources=[{"name": "S"}])
+    app.add_stream("Q", 1, **config)
+    app.add_consumer("Q", "work", metadata={"martlet.dead_letter": "term"})
+    app.put(published, "job")
+    app.request(app.pull("Q", "work", 1)[0].reply, "+TERM")
+    app.wait_for_count("DEAD", 1)
+    status, lines, _ = redrive("DEAD")
+    if "subjects" not in config:
+        assert (status, count(app, "S")) == (2, 1) and "--via-source" in lines[0]
+        assert redrive("DEAD", "--via-source", "--dry-run")[1][0].startswith("#1 goes to S on S.a")
+        status, lines, _ = redrive("DEAD", "--via-source")
+    assert (status, lines[-1]) == (0, "1 sent, 1 deleted, 0 skipped")
+    again, = app.pull("Q", "work", 1)
+    assert (again.sequence, again.subject, again.body) == (2, stored, b"job")
+
+
+def test_a_copy_stays_unless_one_source_leads_to_its_origin(app, redrive):
+    app.add_stream("T", 1)
+    app.add_stream("BOTH", 1, sources=[{"name": name, "subject_transforms": [{"src": name + ".*", "dest": "job.$1"}]}
+                                       for name in "ST"])
+    app.add_stream("NARROW", 1, sources=[{"name": "S", "filter_subject": "S.b"}])
+    app.add_stream("ORPHAN", 1, sources=[{"name": "GONE"}])
+    app.add_stream("REMOTE", 1, sources=[{"name": "S", "external": {"api": "$JS.far.API"}}])
+    reasons = {"BOTH": "several of its sources fit", "NARROW": "none of its sources fits",
+               "ORPHAN": "stream GONE does not exist", "REMOTE": "has an external source"}
+    for name in reasons:
+        bury(app, "job.a" if name == "BOTH" else "S.a", stream=name)
+    status, lines, _ = redrive("DEAD", "--via-source")
+    assert all(reason in line for reason, line in zip(reasons.values(), lines[:-1], strict=True)), lines
+    assert (status, count(app, "S"), count(app, "DEAD")) == (2, 0, 4)
 
 
 def test_nothing_is_sent_if_deletes_are_denied(app, redrive):
@@ -226,7 +266,8 @@ def test_a_namesake_in_another_cluster_deletes_no_copy_that_the_origin_has_refus
 
 def test_a_large_copy_is_not_asked_for_again_over_a_leaf_link(martlet, server_command):
     def settings(domain):
-        return f'max_payload: 4000, jetstream {{store_dir: "{{dir}}/js", domain: {domain}}}\n' + accounts()
+        most = 4000 if domain == "leaf" else 1 << 20
+        return f'max_payload: {most}, jetstream {{store_dir: "{{dir}}/js", domain: {domain}}}\n' + accounts()
     with contextlib.ExitStack() as stack:
         nodes = Nodes(server_command)
         stack.callback(nodes.stop)
@@ -238,13 +279,17 @@ def test_a_large_copy_is_not_asked_for_again_over_a_leaf_link(martlet, server_co
         app.add_stream("DEAD", 1, subjects=["$DLQ.>"])
         leaf.wait_for_links()
         bury(app, "S.a", "small")
-        bury(app, "S.a", "x" * 3500)
+        bury(app, "S.a", "x" * 900_000)
         words = command(martlet, [leaf], "DEAD", "--js-domain", "hub", "--timeout", "1s")
         done = subprocess.run(words, capture_output=True, text=True, timeout=4 * PATIENCE_SECONDS, check=False)
         assert done.returncode == 1 and "from #2 on" in done.stderr and "--from" in done.stderr
         assert (count(app, "S"), leaf.log().count("Maximum Message Payload Exceeded")) == (1, 1)
-        assert subprocess.call([*words, "--from", f"app:app@127.0.0.1:{hub.port}"], timeout=4 * PATIENCE_SECONDS) == 0
-        assert (count(app, "S"), count(app, "DEAD")) == (2, 0)
+        # With --from it is read, but only the hub takes a publish of that size.
+        bury(app, "S.a", "x" * 3500)
+        assert subprocess.call([*words, "--from", f"app:app@127.0.0.1:{hub.port}"], timeout=4 * PATIENCE_SECONDS) == 2
+        assert (count(app, "S"), count(app, "DEAD")) == (2, 1)
+        assert subprocess.call(command(martlet, [hub], "DEAD"), timeout=4 * PATIENCE_SECONDS) == 0
+        assert (count(app, "S"), count(app, "DEAD")) == (3, 0)
 
 
 def test_interrupts_and_failures_lose_nothing(martlet, server_command):

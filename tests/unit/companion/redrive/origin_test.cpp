@@ -14,7 +14,10 @@ Answer InfoOf(const std::string& config, const std::string& state = "") {
 }
 
 std::string Verdict(Origin& origin, const std::string& subject = "b", size_t bytes = 0) {
-  return std::string(origin.Admit({"S", "work", "term", subject, ""}, bytes).message());
+  absl::Status status = origin.CheckIdentity({});
+  status.Update(origin.PublishSubject(subject).status());
+  if (status.ok()) status = origin.Admit(subject, bytes);
+  return std::string(status.message());
 }
 
 std::string VerdictOf(const Answer& info, const std::string& subject = "b") {
@@ -84,12 +87,37 @@ TEST(Origin, AnInterestStreamNeedsAConsumer) {
   EXPECT_EQ(Verdict(origin), "stream S has consumers that cannot be listed: denied");
 }
 
-TEST(Origin, ASubjectIsNotTransformedTwice) {
-  const Answer some = InfoOf(R"(,"subject_transform":{"src":"a.*","dest":"a.x"})");
-  EXPECT_EQ(VerdictOf(some, "a.x"), "stream S would transform the subject again");
-  EXPECT_EQ(VerdictOf(some, "b"), "");
-  EXPECT_NE(VerdictOf(InfoOf(R"(,"subject_transform":{"src":"","dest":"x.>"})")), "");
-  EXPECT_EQ(VerdictOf(InfoOf(R"(,"subject_transform":{"src":"","dest":">"})")), "");
+TEST(Origin, UndoesItsTransform) {
+  const auto undo = [](const std::string& from, const std::string& to, const std::string& stored) {
+    Origin origin("S");
+    origin.Update({absl::OkStatus(), 0,
+                   *client::Members::Read(
+                       R"({"config":{"subjects":["a.>","b","$KV.>"],"subject_transform":{"src":")" +
+                       from + R"(","dest":")" + to + "\"}}}")});
+    return origin.PublishSubject(stored).value_or("none");
+  };
+  EXPECT_EQ(undo("a.>", "a.new.>", "a.new.1.2"), "a.1.2");
+  EXPECT_EQ(undo("a.*.*", "x.$2.{{wildcard(1)}}", "x.2.1"), "a.1.2");
+  EXPECT_EQ(undo("a.*", "x.{{partition(1,1)}}.$1", "x.0.k"), "a.k");
+  EXPECT_EQ(undo("", "x.>", "x.b"), "b");
+  EXPECT_EQ(undo("", ">", "b"), "b");
+  EXPECT_EQ(undo("a.*", "x", "b"), "b");
+  EXPECT_EQ(undo("a.*", "a.x", "a.x"), "a.x");
+  EXPECT_EQ(undo("", "x.>", "b"), "none");
+  EXPECT_EQ(undo("", "x.>", "x.$KV.B.k"), "none");
+  EXPECT_EQ(undo("a.*", "x.{{partition(1,1)}}.$1", "x.7.k"), "none");
+  EXPECT_EQ(undo("a.*.*", "x.$1", "x.1"), "none");
+  EXPECT_EQ(undo("a.*", "x.{{random(1)}}.$1", "x.0.1"), "none");
+  EXPECT_EQ(undo("a.*", "x.$9", "a.1"), "none");
+}
+
+TEST(Origin, CountsWhatIsStillOnItsWayFromASource) {
+  const Answer empty = InfoOf(R"(,"retention":"workqueue","max_msgs":1)");
+  Origin origin("S");
+  origin.Update(empty);
+  EXPECT_TRUE(origin.Admit("b", 0, true).ok());
+  origin.Update(empty);
+  EXPECT_EQ(origin.Admit("b", 0, true).message(), "stream S is full");
 }
 
 TEST(Origin, AQueueLosesNoWorkAndStaysFull) {

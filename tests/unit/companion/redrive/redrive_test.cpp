@@ -46,7 +46,7 @@ class Redriving : public testing::Test, public Api {
     return Redrive(*this, *this,
                    {.stream = "DEAD",
                     .batch = batch,
-                    .print = [](const std::string&) {},
+                    .print = [this](const std::string& line) { printed += line; },
                     .progress = [](const Tally&, double) {}});
   }
 
@@ -63,6 +63,8 @@ class Redriving : public testing::Test, public Api {
   absl::Status delete_status;
   uint64_t unreadable = 0;
   std::string created = "first";
+  std::string origin_created = "first";  // empty: it is deleted
+  std::string printed;
   std::string retention;
   std::vector<std::string> filters;  // of the consumers, one on each page
   bool is_interrupted = false;
@@ -80,7 +82,9 @@ class Redriving : public testing::Test, public Api {
       return on_publish(published.emplace_back(std::stoi(request.body)));
     }
     if (request.subject.starts_with("$JS.API.STREAM.INFO.")) {
-      return Json(absl::StrCat(R"({"created":")", created, R"(","config":{"subjects":["a"])",
+      const std::string& time = request.subject.ends_with(".S") ? origin_created : created;
+      if (time.empty()) return {absl::FailedPreconditionError("not found"), kStreamNotFound};
+      return Json(absl::StrCat(R"({"created":")", time, R"(","config":{"subjects":["a"])",
                                retention, R"(},"state":{"consumer_count":2,"last_seq":)",
                                request.subject.ends_with(".S") ? last_stored_ : last, "}}"));
     }
@@ -175,6 +179,22 @@ TEST_F(Redriving, AMissingAckEndsTheRunAfterTheDeletesOfItsBatch) {
   };
   EXPECT_FALSE(Go(2).ok());
   EXPECT_THAT(copies, ElementsAre(Key(1), Key(3)));
+}
+
+TEST_F(Redriving, AnOriginThatIsDeletedMeanwhileIsNamed) {
+  Add(1);
+  const std::pair<const char*, Answer> cases[] = {
+      {"second", Ack(1)}, {"", Ack(1)}, {"", {absl::UnavailableError("no responders")}}};
+  for (const auto& one : cases) {
+    origin_created = "first";
+    on_publish = [&](int) {
+      origin_created = one.first;
+      return one.second;
+    };
+    EXPECT_EQ(Go().value_or(Outcome::kComplete), Outcome::kWarnings);
+    EXPECT_THAT(std::exchange(printed, ""), testing::HasSubstr("stream S was deleted"));
+    EXPECT_EQ(copies.size(), 1U);
+  }
 }
 
 TEST_F(Redriving, AFailedDeleteEndsTheRun) {
