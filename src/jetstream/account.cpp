@@ -155,7 +155,13 @@ ApiError Account::CheckNew(bool pedantic, StreamConfig& config) const {
 }
 
 ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream) {
-  if (ApiError error = CheckNew(pedantic, config)) return error;
+  constexpr int kAboveLimitForOneStream = 10122;
+  if (ApiError error = CheckNew(pedantic, config)) {
+    // Of the two limits, a single nats-server names that of the whole account first.
+    if (error.number != kAboveLimitForOneStream) return error;
+    const ApiError no_room = catalog().CheckRoom(config, AllLimits(config));
+    return no_room ? no_room : error;
+  }
   if (config.replicas > 1) return NotClustered();
   stream = Find(config.name);
   if (stream != nullptr) {

@@ -1,9 +1,9 @@
 #include "shard/api_relay.h"
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 
+#include "accounts/stream_access.h"
 #include "auth/nkey.h"
 #include "delivery/accounts.h"
 #include "jetstream/api/api.h"
@@ -16,20 +16,6 @@
 #include "subject/subject.h"
 
 namespace martlet::shard {
-
-const AccountJetStreamOptions* StreamLimits(const accounts::Version& account,
-                                            const Options& options) {
-  static const AccountJetStreamOptions kUnlimited;
-  if (account.name() == options.system_account) return nullptr;
-  if (const auto& own = account.options().jetstream) return &*own;
-  if (!account.options().jetstream_tiers.empty()) return &kUnlimited;
-  const bool is_alone =
-      account.id == subject::kGlobalAccount && options.access.operators.empty() &&
-      std::ranges::all_of(options.access.accounts, [&](const AccountOptions& one) {
-        return one.name == options.system_account;
-      });
-  return is_alone ? &kUnlimited : nullptr;
-}
 
 ApiRelay::ApiRelay(session::ShardContext& context)
     : Service(context), inbox_("$SYS._INBOX." + auth::NewNuid() + ".") {}
@@ -77,7 +63,8 @@ void ApiRelay::Follow(subject::AccountId id) {
   const bool takes_plain = relays_plain() || !refusal_.empty();
   if (!takes_plain && domains_.empty()) return;
   const accounts::Version* const account = context_.versions.Find(id);
-  if (account == nullptr || StreamLimits(*account, context_.settings->options) == nullptr) {
+  if (account == nullptr ||
+      accounts::StreamLimits(*account, context_.settings->options) == nullptr) {
     if (const auto revoked = accounts_.extract(id)) {
       for (delivery::Subscription* subscription : revoked.mapped()) Unsubscribe(*subscription);
     }

@@ -12,11 +12,6 @@
 
 namespace martlet::shard {
 
-/// The limits of an account; null: it has no JetStream. Without other accounts than the system
-/// account, the global one has it without asking. Borrows from the version.
-const AccountJetStreamOptions* StreamLimits(const accounts::Version& account,
-                                            const Options& options);
-
 /// A nats-server takes such requests in the system account, where a header names their account, and
 /// announces no interest in them for other accounts. So clients here would not reach it. Everything
 /// else takes the usual path: messages to streams, to consumers and back.

@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include "accounts/stream_access.h"
 #include "base/clock.h"
 #include "cluster/compression.h"
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "raft/types.h"
-#include "shard/api_relay.h"
 #include "shard/open_store.h"
 #include "shard/shard.h"
 #include "subject/ack_mark.h"
@@ -181,12 +181,16 @@ void StreamPort::SetAccount(subject::AccountId id) {
   if (!serves_ || account == nullptr || account->name() == options.system_account) {
     return engine_->RemoveAccount(id);
   }
-  const jetstream::AccountLimits* const limits = StreamLimits(*account, options);
+  const jetstream::AccountLimits* const limits = accounts::StreamLimits(*account, options);
+  // A refusal from here would overtake the answer of the JetStream that it uses.
+  const bool uses_other = ImportsService(account, "$JS.API.>") ||
+                          accounts::IsDomainElsewhere(account, options, "") ||
+                          accounts::IsDomainElsewhere(account, options, options.jetstream.domain);
   engine_->SetAccount({.id = id,
                        .name = account->name(),
                        .limits = limits,
                        .tiers = &account->options().jetstream_tiers,
-                       .has_api = limits != nullptr || !ImportsService(account, "$JS.API.>"),
+                       .has_api = limits != nullptr || !uses_other,
                        .is_resolved = account->claims() != nullptr,
                        .title = account->claims() != nullptr
                                     ? std::string_view(account->claims()->name)
@@ -504,6 +508,7 @@ bool StreamPort::Try(const delivery::Subscription& subscription, const delivery:
   return engine_->TryPublish(number->second,
                              {.account = message.account,
                               .subject = message.subject,
+                              .reply = message.reply,
                               .headers = message.payload.substr(0, message.header_bytes),
                               .body = message.payload.substr(message.header_bytes)},
                              done);

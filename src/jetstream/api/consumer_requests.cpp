@@ -320,11 +320,15 @@ void PauseConsumer(const ApiRequest& request, ApiAnswer& answer) {
   json::Writer& json = answer.json();
   const int64_t until =
       consumer == nullptr || body.until.empty() ? 0 : ParseTime(body.until).value_or(0);
-  if (consumer != nullptr) consumer->pause().Set(until == 0 ? "" : base::GoTime(until));
+  // Nanoseconds since 1970 hold neither Go's zero time nor the year 9999.
+  const bool is_out_of_range = until == INT64_MIN || until == kNever;
+  const std::string shown = is_out_of_range ? body.until
+                            : until == 0    ? "0001-01-01T00:00:00Z"
+                                            : base::GoTime(until);
+  if (consumer != nullptr) consumer->pause().Set(until > 0 ? shown : "");
   const bool paused = consumer != nullptr && consumer->pause().is_active();
   json.Member("paused", paused);
-  json.Member("pause_until",
-              std::string_view(until == 0 ? "0001-01-01T00:00:00Z" : base::GoTime(until)));
+  json.Member("pause_until", std::string_view(shown));
   if (paused) {
     json.Member("pause_remaining", consumer->pause().until_ns() - request.context.now());
   }

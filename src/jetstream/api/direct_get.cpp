@@ -137,8 +137,12 @@ void DirectGet::AnswerMulti(const GetRequest& request, std::string_view reply) {
     --up_to;
   }
   if (up_to == 0) up_to = log.state().last_sequence;
+  // To a SubjectFilter, an empty subject would mean all.
+  std::vector<std::string> subjects = request.multi_last;
+  std::erase(subjects, "");
+  if (subjects.empty()) return Status(reply, "404 No Results");
   std::vector<uint64_t> found =
-      finder.LastOfEach(store::SubjectFilter(request.multi_last), up_to, kResultsMax + 1);
+      finder.LastOfEach(store::SubjectFilter(std::move(subjects)), up_to, kResultsMax + 1);
   if (finder.failed()) return Status(reply, kReadFailed);
   if (found.size() > kResultsMax) return Status(reply, "413 Too Many Results");
   if (found.empty()) return Status(reply, "404 No Results");

@@ -1,5 +1,6 @@
 #include "jetstream/consumer/consumer_pause.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include "base/go_text.h"
@@ -13,7 +14,7 @@ ConsumerPause::ConsumerPause(ConsumerContext& consumer, ConsumerCheckpoint& chec
       context_(consumer.context()),
       checkpoint_(checkpoint),
       until_(until),
-      until_ns_(ParseTime(until).value_or(0)) {
+      until_ns_(std::max<int64_t>(ParseTime(until).value_or(0), 0)) {
   if (is_active()) context_.ArmAt(timer_, until_ns_);
 }
 

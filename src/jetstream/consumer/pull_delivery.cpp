@@ -266,9 +266,11 @@ void PullDelivery::TimeOut(const PullRequest& request) {
   consumer_.Touch();
 }
 
-// Only a delivery can tell whether a request with `no_wait` has got all that there is.
+// Only a delivery can tell whether a request with `no_wait` has got all that there is. But at
+// max_ack_pending, its client may hold back the acks until the request ends.
 void PullDelivery::OnRequestTimer() {
-  CheckRequests(false);
+  CheckRequests(config_.max_ack_pending > 0 && !acks_.has_again() &&
+                std::cmp_greater_equal(acks_.pending().size(), config_.max_ack_pending));
   consumer_.WantDelivery();
 }
 

@@ -365,7 +365,7 @@ void ExternalOrigin::OnStatus(const Incoming& message) {
     QueueFlow(stalled);
   } else {
     // A new consumer has a new window, so the copy goes on, slowly.
-    Fail(SetupError("flow control does not reach the origin: import the service $JS.FC.>"),
+    Fail({10228, "flow control does not reach the origin: import the service $JS.FC.>", 500},
          Progress::kFlow);
     AskAnew(kAskAgainMs);
   }

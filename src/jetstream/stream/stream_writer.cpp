@@ -257,7 +257,8 @@ ApiError StreamWriter::CheckStorable(std::string_view subject, std::string_view 
 
 ApiError StreamWriter::CheckLastId(std::string_view headers) const {
   const std::string_view last_id = HeaderOf(headers, "Nats-Expected-Last-Msg-Id");
-  if (trial_ && !last_id.empty()) {
+  // A traced message has a trial too.
+  if (trial_ && !last_id.empty() && !HeaderOf(headers, "Nats-Batch-Id").empty()) {
     return {10177, "atomic publish unsupported header used: Nats-Expected-Last-Msg-Id"};
   }
   if (!last_id.empty() && last_id != last_id_) return {10070, "wrong last msg ID: " + last_id_};

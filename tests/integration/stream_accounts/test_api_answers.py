@@ -22,6 +22,60 @@ def test_later_pages_of_multi_last(client):
         assert "".join(client.next(queue).headers["Nats-Num-Pending"] for _ in pending) == pending
 
 
+def test_an_odd_subject_in_multi_last_matches_nothing(client):
+    client.add_stream("S", 1, allow_direct=True)
+    for number in range(3):
+        client.put(f"S.{number}")
+    for odd in "", ".", "S.", "S..1", " ":
+        assert client.once("$JS.API.DIRECT.GET.S", {"multi_last": [odd]}).status == "404 No Results", odd
+        found = client.once("$JS.API.DIRECT.GET.S", {"multi_last": [odd, "S.1"]}).headers
+        assert (found["Nats-Subject"], found["Nats-Num-Pending"]) == ("S.1", "0"), odd
+
+
+def test_no_wait_ends_at_the_ack_limit_when_a_heartbeat_is_due(client):
+    client.add_stream("S", 1)
+    client.fill("S", 3)
+    client.add_consumer("S", "c", max_ack_pending=2)
+    request = {"batch": 9, "no_wait": True, "expires": 30 * SECOND_NS, "idle_heartbeat": SECOND_NS // 10}
+    queue = client.subscribe("pulled")
+    client.publish("$JS.API.CONSUMER.MSG.NEXT.S.c", request, reply="pulled")
+    answers = [client.next(queue, lambda one: one.status != "100 Idle Heartbeat") for _ in range(3)]
+    assert (answers[1].sequence, answers[2].status) == (2, "404 No Messages")
+    assert client.once("$JS.API.CONSUMER.MSG.NEXT.S.c", request).status == "100 Idle Heartbeat"
+
+
+def test_a_pause_returns_its_time_in_any_year(client):
+    client.add_stream("S", 1)
+    client.add_consumer("S", "c")
+    for year in 9999, 1, 2200, 1500, 1960:
+        until = f"{year:04}-01-01T00:00:00Z"
+        answer = client.api("CONSUMER.PAUSE.S.c", pause_until=until)
+        assert (answer["pause_until"], answer["paused"]) == (until, year > 2000)
+
+
+def test_traces_of_expected_ids_and_batches(client):
+    client.add_stream("S", 1, allow_atomic=True, allow_batched=True)
+    client.put("S.a", "", {"Nats-Msg-Id": "first"})
+    events = client.subscribe("events")
+
+    def error_of(headers, reply=""):
+        client.publish("S.a", "", {"Nats-Trace-Dest": "events", "Nats-Trace-Only": "true", **headers}, reply)
+        return next(one for one in client.next(events).json()["events"] if one["type"] == "js").get("error")
+    assert error_of({"Nats-Expected-Last-Msg-Id": "first"}) is None
+    assert "first" in error_of({"Nats-Expected-Last-Msg-Id": "other"})
+    batch = {"Nats-Batch-Id": "b", "Nats-Batch-Sequence": 1, "Nats-Batch-Commit": 1}
+    assert error_of(batch) == error_of({}, "in.b.10.ok.1.0.$FI") == "batch publish does not support trace-only messages"
+    assert error_of({**batch, "Nats-Trace-Only": "false"}) is None
+    client.wait_for_count("S", 2)
+
+
+def test_the_limit_of_an_account_comes_before_that_for_one_stream(server, any_streams):
+    limits = "jetstream {max_file: 2000, max_mem: 2000, disk_max_stream_bytes: 1000, mem_max_stream_bytes: 1000}"
+    app = RoamingClient([server("-js", "-sd", "{dir}/js", config=accounts(limits), command=any_streams.command)])
+    assert [error_code(app.try_add_stream("S", 1, storage=storage, max_bytes=size))
+            for storage in ("file", "memory") for size in (1500, 2500)] == [10122, 10047, 10122, 10028]
+
+
 def test_headers_about_earlier_messages_of_the_same_batch(client):
     client.add_stream("S", 1, allow_atomic=True, allow_rollup_hdrs=True)
     for number, (subject, name, value, code) in enumerate([

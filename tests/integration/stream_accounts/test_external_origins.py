@@ -142,7 +142,8 @@ def test_a_missing_import_of_flow_control_is_named_and_a_reload_cures_it(server)
     wait_for(lambda: "import the service $JS.FC.>" in one.log(), one.log)
     stalled_at = other.count("M")
     wait_for(lambda: other.count("M") > stalled_at, "a new consumer delivers")
-    assert "$JS.FC.>" in other.info("M")["mirror"]["error"]["description"]
+    error = other.info("M")["mirror"]["error"]
+    assert error["err_code"] == 10228 and "$JS.FC.>" in error["description"]
     one.reload(JETSTREAM + accounts())
     other.wait_for_count("M", last)
     wait_for(lambda: "error" not in other.info("M")["mirror"], lambda: other.info("M"))
