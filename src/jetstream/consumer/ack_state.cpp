@@ -14,7 +14,8 @@ void AckState::NoteChanged(uint64_t sequence) {
   constexpr size_t kFew = 256;
   if (!changed_) return;
   changed_->push_back(sequence);
-  if (changed_->size() > kFew + pending_.size() + redelivered_.size() + held()) changed_.reset();
+  const size_t keys = keys_ == nullptr ? 0 : keys_->table().size();
+  if (changed_->size() > kFew + pending_.size() + redelivered_.size() + keys) changed_.reset();
 }
 
 void AckState::AllowAnyOrder(const KeyOrder* keys) {

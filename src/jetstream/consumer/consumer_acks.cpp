@@ -424,7 +424,8 @@ int64_t ConsumerAcks::AckWaitAfter(uint64_t redeliveries) const {
 }
 
 int64_t ConsumerAcks::LastDue() const {
-  int64_t last = 0;
+  const OrderedDelivery* const order = queue_ == nullptr ? nullptr : queue_->order();
+  int64_t last = order == nullptr ? 0 : order->leased_until_ns();
   for (const auto& [sequence, pending] : state_.pending()) {
     const int64_t due = After(pending.time_ns, AckWaitOf(sequence));
     // As in the reference, a message that is queued again gets one more wait.

@@ -44,10 +44,12 @@ std::string KeptHeaders(std::string_view headers) {
 
 struct PublishError {
   using IsObject = void;
+  int64_t number = 0;
   std::string description;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
+    field("err_code", self.number);
     field("description", self.description);
   }
 };
@@ -121,6 +123,14 @@ std::optional<std::string> ReadPublishAnswer(std::string_view body) {
   }
   if (answer.stream.empty() || answer.sequence == 0) return std::nullopt;
   return "";
+}
+
+bool IsRefusedForSize(std::string_view body) {
+  constexpr int64_t kMessageTooLarge = 10054;
+  constexpr int64_t kHeadersTooLarge = 10097;
+  PublishAnswer answer;
+  return ReadFields(body, {.strict = false}, answer).empty() && answer.error &&
+         (answer.error->number == kMessageTooLarge || answer.error->number == kHeadersTooLarge);
 }
 
 }  // namespace martlet::jetstream

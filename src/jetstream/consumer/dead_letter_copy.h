@@ -38,5 +38,7 @@ std::string DeadLetterHeaders(const Death& death, const store::StoredMessage& me
 /// Returns an empty text for a stream's ack, and the description of a stream's error. Nothing: it
 /// is neither, as from a subscriber that only watches.
 std::optional<std::string> ReadPublishAnswer(std::string_view body);
+/// Whether a stream answers that the message or its headers are too large for it.
+bool IsRefusedForSize(std::string_view body);
 
 }  // namespace martlet::jetstream

@@ -21,11 +21,13 @@ int64_t RetryPause(uint32_t failures) {
 
 }  // namespace
 
-DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns)
+DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns,
+                         OnTooLarge on_too_large)
     : consumer_(consumer),
       context_(consumer.context()),
       acks_(acks),
       epoch_ns_(epoch_ns),
+      on_too_large_(std::move(on_too_large)),
       inbox_("$JSC.R." + context_.NewId() + "."),
       inlet_(context_.engine, consumer.stream().account_id(), inbox_ + "*",
              {.handler = Handler::Bind<&DeadLetters::OnAnswer>(this),
@@ -94,6 +96,7 @@ void DeadLetters::Unschedule(uint64_t sequence, Dying& dying) {
 
 void DeadLetters::Send(uint64_t sequence) {
   constexpr int64_t kTimeoutMinNs = 2 * kSecondNs;
+  constexpr int64_t kExcessBytesMax = 8192;
   Stream& stream = consumer_.stream();
   store::StoredMessage message;
   if (!stream.Read(sequence, message)) {
@@ -114,8 +117,13 @@ void DeadLetters::Send(uint64_t sequence) {
     return Fail(sequence, "no stream listens on its subject, or that stream has no leader");
   const std::string headers = DeadLetterHeaders(death, message);
   const size_t bytes = headers.size() + message.body.size();
-  // It would close a leaf link, now or whenever somebody behind one reads the copy.
-  if (const int64_t most = context_.settings.max_payload_bytes; std::cmp_greater(bytes, most)) {
+  // Its headers may go beyond max_payload, as those of a sourced message do. But each attempt would
+  // close a link to a nats-server.
+  const int64_t most = context_.settings.max_payload_bytes;
+  if (std::cmp_greater(bytes, most) && (std::cmp_greater(message.body.size(), most) ||
+                                        std::cmp_greater(bytes, most + kExcessBytesMax) ||
+                                        context_.host.LinkTo(stream.account_id(), subject) != 0)) {
+    on_too_large_(sequence);
     return Fail(sequence, "its copy has " + std::to_string(bytes) +
                               " bytes with its headers; raise max_payload, which is " +
                               std::to_string(most));
@@ -158,6 +166,7 @@ void DeadLetters::OnAnswer(const Incoming& message) {
   if (!error) return;
   if (!error->empty()) {
     if (found->second.sent_bytes > 0) Fail(sequence, *error);
+    if (IsRefusedForSize(message.body)) on_too_large_(sequence);
     return Arm();
   }
   Forget(sequence);

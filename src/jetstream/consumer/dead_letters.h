@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,8 +35,12 @@ class DeadLetters {
   static constexpr size_t kInFlightMax = 256;
   static constexpr size_t kInFlightBytesMax = size_t{4} << 20;
 
-  /// Borrows all arguments.
-  DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns);
+  /// Called after each attempt that has failed because of the size of that copy.
+  using OnTooLarge = std::function<void(uint64_t sequence)>;
+
+  /// Borrows the references.
+  DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const int64_t& epoch_ns,
+              OnTooLarge on_too_large);
 
   bool empty() const { return dying_.empty(); }
   bool IsDying(uint64_t sequence) const { return dying_.contains(sequence); }
@@ -77,6 +82,7 @@ class DeadLetters {
   Context& context_;
   ConsumerAcks& acks_;
   const int64_t& epoch_ns_;
+  const OnTooLarge on_too_large_;
   const std::string inbox_;  // the sequence follows
   // From the start, so that other servers know of it before the first copy.
   const Inlet inlet_;

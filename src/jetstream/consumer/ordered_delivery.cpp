@@ -87,6 +87,8 @@ void OrderedDelivery::FillRow(OrderRow& row) const {
   row.blocking_sequence = largest_.oldest;
   if (acks_.state().IsPending(largest_.oldest))
     row.blocking_deliveries = acks_.state().Redeliveries(largest_.oldest) + 1;
+  if (const auto lease = leases_.find(largest_.oldest); lease != leases_.end())
+    row.blocking_deliveries = lease->second.deliveries;
 }
 
 FoundDelivery OrderedDelivery::FindNext(size_t window, NextDelivery& next) {
@@ -96,7 +98,8 @@ FoundDelivery OrderedDelivery::FindNext(size_t window, NextDelivery& next) {
     next.was_held = sequence != 0;
     bool is_unreadable = false;
     if (!next.was_held) {
-      if (keys_.held() >= window || cursor_.undelivered() == 0) return FoundDelivery::kNothing;
+      if (keys_.held() >= window || leases_.size() >= kLeasesMax || cursor_.undelivered() == 0)
+        return FoundDelivery::kNothing;
       sequence = cursor_.has_selected() ? cursor_.next_selected() : cursor_.NextMatch();
       if (stream.IsHidden(sequence)) return FoundDelivery::kNothing;
       next.key = HashOfKey(KeyText(sequence, is_unreadable));
@@ -115,28 +118,27 @@ FoundDelivery OrderedDelivery::FindNext(size_t window, NextDelivery& next) {
 }
 
 void OrderedDelivery::OnDelivered(const NextDelivery& next) {
-  if (next.again) return;
   const uint64_t sequence = next.message.sequence;
+  if (next.again) {
+    rejected_.erase(sequence);
+    return;
+  }
   next.was_held ? keys_.Release(sequence) : keys_.AddOut(sequence, next.key);
 }
 
 void OrderedDelivery::OnFinalAnswer(uint64_t sequence, uint64_t deliveries) {
   if (IsLeasedTo(sequence, deliveries)) return EndLease(sequence);
-  const AckState& state = acks_.state();
-  const uint64_t latest = state.Redeliveries(sequence) + 1;
-  if (deliveries >= latest || !keys_.IsOut(sequence) || !acks_.IsWithWorker(sequence)) return;
-  // After a NAK with a delay its time is further ahead, and no worker has it.
-  const int64_t since = std::min(state.pending().at(sequence).time_ns, context_.now());
-  SetLease(sequence, {latest, After(since, acks_.AckWaitOf(sequence))});
-  NoteChanged(sequence);
-  checkpoint_.Change(true);
+  if (deliveries <= acks_.state().Redeliveries(sequence)) LeaseToWorker(sequence);
 }
 
 void OrderedDelivery::OnRejected(uint64_t sequence, uint64_t deliveries) {
-  if (IsLeasedTo(sequence, deliveries)) EndLease(sequence);
+  if (IsLeasedTo(sequence, deliveries)) return EndLease(sequence);
+  if (keys_.IsOut(sequence) && deliveries > acks_.state().Redeliveries(sequence))
+    rejected_.insert(sequence);
 }
 
 void OrderedDelivery::OnProgress(uint64_t sequence, uint64_t deliveries) {
+  rejected_.erase(sequence);
   if (!IsLeasedTo(sequence, deliveries)) return;
   const uint64_t latest = leases_.at(sequence).deliveries;
   SetLease(sequence, {latest, After(context_.now(), acks_.AckWaitAfter(latest - 1))});
@@ -145,16 +147,23 @@ void OrderedDelivery::OnProgress(uint64_t sequence, uint64_t deliveries) {
 
 void OrderedDelivery::OnEnded(uint64_t sequence) {
   if (leases_.contains(sequence) || !keys_.End(sequence)) return;
+  rejected_.erase(sequence);
   NoteChanged(sequence);
   // The key may have a successor, or the window room.
   if (keys_.ready() > 0 || cursor_.undelivered() > 0) consumer_.WantDelivery();
 }
 
+void OrderedDelivery::OnRemoved(uint64_t sequence) {
+  LeaseToWorker(sequence);
+  OnEnded(sequence);
+}
+
 void OrderedDelivery::OnEmptied() {
-  leases_.clear();
-  lease_ends_.clear();
-  lease_timer_.Disarm();
-  keys_ = {};
+  for (const auto& [sequence, pending] : acks_.state().pending()) LeaseToWorker(sequence);
+  const KeyOrder before = std::exchange(keys_, {});
+  for (const auto& [sequence, lease] : leases_)
+    keys_.AddOut(sequence, before.table().Find(sequence));
+  rejected_.clear();
   checkpoint_.ChangeAll();
 }
 
@@ -176,6 +185,18 @@ void OrderedDelivery::NoteChanged(uint64_t sequence) {
 bool OrderedDelivery::IsLeasedTo(uint64_t sequence, uint64_t deliveries) const {
   const auto found = leases_.find(sequence);
   return found != leases_.end() && deliveries >= found->second.deliveries;
+}
+
+void OrderedDelivery::LeaseToWorker(uint64_t sequence) {
+  if (!keys_.IsOut(sequence) || !acks_.IsWithWorker(sequence) || rejected_.contains(sequence))
+    return;
+  const AckState& state = acks_.state();
+  // A NAK with a long delay, which an earlier leader has had, puts its time ahead.
+  const int64_t since = std::min(state.pending().at(sequence).time_ns, context_.now());
+  SetLease(sequence, {state.Redeliveries(sequence) + 1, After(since, acks_.AckWaitOf(sequence))});
+  NoteChanged(sequence);
+  // In the commit that removes the message, or a start would take that for acknowledged.
+  checkpoint_.Change(true);
 }
 
 void OrderedDelivery::SetLease(uint64_t sequence, Lease lease) {

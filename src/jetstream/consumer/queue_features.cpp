@@ -30,9 +30,22 @@ std::string QueueFeatures::Configure(const QueueSettings& settings) {
   } else if (!order_) {
     SetOrder(nullptr);
   }
+  LogEnded(settings);
   settings_ = settings;
   if (settings_.has_dead_letters()) letters();
   return {};
+}
+
+// An application that creates or updates its consumer at each start does this unawares.
+void QueueFeatures::LogEnded(const QueueSettings& next) const {
+  const auto log = [&](const char* key) {
+    consumer_.context().host.Report(base::LogLevel::kWarning,
+                                    "JetStream consumer '" + consumer_.stream().Label() + " > " +
+                                        consumer_.name() + "' no longer has " + key +
+                                        ": an update has replaced its metadata without that key");
+  };
+  if (settings_.order && !next.order) log(kOrderByKey);
+  if (settings_.has_dead_letters() && !next.has_dead_letters()) log(kDeadLetterKey);
 }
 
 void QueueFeatures::Restore(const QueueSettings& settings, const QueueRecord& record) {
@@ -97,13 +110,13 @@ void QueueFeatures::OnEnded(uint64_t sequence) {
 }
 
 void QueueFeatures::OnRemoved(uint64_t sequence) {
+  if (order_) order_->OnRemoved(sequence);
   if (letters_) letters_->Drop(sequence);
-  if (order_) order_->OnEnded(sequence);
 }
 
 void QueueFeatures::OnEmptied() {
-  if (letters_) letters_->Clear(UINT64_MAX);
   if (order_) order_->OnEmptied();
+  if (letters_) letters_->Clear(UINT64_MAX);
 }
 
 void QueueFeatures::OnReset(uint64_t sequence) {
@@ -126,7 +139,12 @@ void QueueFeatures::SetOrder(std::unique_ptr<OrderedDelivery> order) {
 }
 
 DeadLetters& QueueFeatures::letters() {
-  if (!letters_) letters_ = std::make_unique<DeadLetters>(consumer_, acks_, epoch_ns_);
+  // Such a copy waits for an operator, which the later messages of its key need not do.
+  const auto on_too_large = [this](uint64_t sequence) {
+    if (order_) order_->OnEnded(sequence);
+  };
+  if (!letters_)
+    letters_ = std::make_unique<DeadLetters>(consumer_, acks_, epoch_ns_, on_too_large);
   return *letters_;
 }
 

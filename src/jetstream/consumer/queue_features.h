@@ -61,6 +61,7 @@ class QueueFeatures {
  private:
   std::unique_ptr<OrderedDelivery> MakeOrder(const KeyRule& rule);
   void SetOrder(std::unique_ptr<OrderedDelivery> order);
+  void LogEnded(const QueueSettings& next) const;
   DeadLetters& letters();
   bool Bury(uint64_t sequence, std::string reason);
 

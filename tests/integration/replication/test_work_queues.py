@@ -101,6 +101,46 @@ def test_they_outlive_upgrades_in_place(new_cluster, storage):
     finish(cluster.app, first)
 
 
+@pytest.mark.parametrize("storage", ["file", "memory"])
+def test_the_key_of_a_removed_message_stays_with_its_worker(new_cluster, storage):
+    cluster = new_cluster(own_binary=True)
+    app = cluster.app
+    app.add_stream("S", retention="workqueue", storage=storage, max_msgs_per_subject=1)
+    app.add_consumer("S", "c", metadata=FEATURES)
+    app.put("S.purged")
+    in_work = app.pull("S", "c", 1)
+    app.change("STREAM.PURGE.S")
+    app.put("S.replaced")
+    in_work += app.pull("S", "c", 1)
+    for message in in_work:
+        app.put(message.subject, "next")
+    cluster.kill_leader("S")
+    cluster.restart_all() if storage == "file" else cluster.revive()
+    cluster.peers("S")
+    assert cluster.named(app.info("S")["cluster"]["leader"]).upgrade("upgrade").returncode == 0
+    cluster.wait_until_healthy()
+    for message in in_work:
+        app.request("$JS.API.CONSUMER.MSG.NEXT.S.c", {"batch": 1, "no_wait": True})
+        expect_delivery(not app.queues[message.subject], f"two workers have {message.subject}")
+        app.ack(message)
+        assert app.pull("S", "c", 1)[0].subject == message.subject
+
+
+def test_a_message_of_max_payload_gets_its_dead_letter(new_cluster):
+    cluster = new_cluster(top=accounts() + "max_payload: 4000\n")
+    app = cluster.app
+    app.add_stream("DEAD", subjects=["$DLQ.>"])
+    app.add_stream("S", retention="workqueue")
+    if app.info("S")["cluster"]["leader"] == app.info("DEAD")["cluster"]["leader"]:
+        cluster.step_down("S")
+    app.add_consumer("S", "c", metadata=FEATURES)
+    app.once("S.a", "x" * 4000)
+    app.put("S.a", "next")
+    app.request(app.pull("S", "c", 1)[0].reply, "+TERM")
+    assert app.pull("S", "c", 1)[0].body == b"next"
+    assert app.messages("DEAD") == {1: b"x" * 4000}
+
+
 def test_java_gets_the_active_features_under_a_key_that_it_does_not_compare(three):
     three.app.add_stream("S")
     three.app.add_consumer("S", "c", metadata=FEATURES)

@@ -154,22 +154,49 @@ TEST_F(DeadLetterQueue, ACopyThatIsTooLargeHoldsUpNoOther) {
   EXPECT_EQ(Stored(), 0U);
 }
 
-TEST_F(DeadLetterQueue, NoCopyExceedsMaxPayload) {
+TEST_F(DeadLetterQueue, NoBodyExceedsMaxPayload) {
   PutTarget();
   PutConsumer(On());
   Settings settings = world().engine().settings();
   settings.max_payload_bytes = 200;
+  world().Ask("s.a", std::string(201, 'x'));
   world().engine().SetSettings(settings);
-  Fill("a");
-  EXPECT_EQ(Pull("1"), "1");
+  EXPECT_EQ(Pull("1").size(), 201U);
   Ack(1, "+TERM");
   Wait(2);
   EXPECT_TRUE(world().TakeSent("$DLQ.S.c.s.a").empty());
   EXPECT_THAT(Row().error, HasSubstr("raise max_payload, which is 200"));
-  settings.max_payload_bytes = 1000;
+  settings.max_payload_bytes = 201;
   world().engine().SetSettings(settings);
   Wait(3);
   EXPECT_EQ(Stored("D"), 1U);
+}
+
+TEST_F(DeadLetterQueue, ACopyThatIsTooLargeDoesNotBlockItsKey) {
+  PutTarget("CREATE", R"(,"max_msg_size":100)");
+  PutConsumer(On("term", R"(,"martlet.order_by":"subject")"));
+  Fill("aaa");
+  EXPECT_EQ(Pull("2"), "1");
+  Ack(1, "+TERM");
+  world().Pass(100 * kMillisecondNs);
+  EXPECT_EQ(Delivered(100), "2");
+  Restart();
+  Ack(2);
+  EXPECT_EQ(Pull("1"), "3");
+  EXPECT_EQ(Row().dying, 1U);
+  PutTarget("UPDATE");
+  Wait(3);
+  EXPECT_EQ(Stored("D"), 1U);
+}
+
+TEST_F(DeadLetterQueue, AnUpdateThatEndsAFeatureIsLogged) {
+  const std::string both = On("term", R"(,"martlet.order_by":"subject")");
+  PutConsumer(both);
+  PutConsumer(both + R"(,"max_deliver":5)");
+  EXPECT_THAT(world().log, Not(Contains(HasSubstr("no longer"))));
+  PutConsumer();
+  EXPECT_THAT(world().log, Contains(HasSubstr("S > c' no longer has martlet.order_by")));
+  EXPECT_THAT(world().log, Contains(HasSubstr("S > c' no longer has martlet.dead_letter")));
 }
 
 TEST_F(DeadLetterQueue, ADeathAfterAResetGetsACopyOfItsOwn) {

@@ -1,6 +1,7 @@
 // Consumers with `martlet.order_by`, as a client sees them.
 #include <cstdint>
 #include <string>
+#include <tuple>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -130,20 +131,95 @@ TEST_F(OrderPerKey, AnInterestStreamKeepsHeldMessages) {
   EXPECT_EQ(Stored(), 3U);
 }
 
-TEST_F(OrderPerKey, ARemovalFreesTheKey) {
+TEST_F(OrderPerKey, ARemovalFreesAKeyThatNoWorkerHas) {
   Begin("aaaabb");
   EXPECT_EQ(Pull(), "15");
+  Answer(1, "-NAK 10s");
+  Answer(2, "-NAK 1h");
   Api("STREAM.MSG.DELETE.S", R"({"seq":2})");
   EXPECT_EQ(Delivered(), "");
   Api("STREAM.MSG.DELETE.S", R"({"seq":1})");
   EXPECT_EQ(Delivered(), "3");
   Api("STREAM.PURGE.S", R"({"filter":"s.b","keep":1})");
   EXPECT_EQ(Delivered(), "6");
+  Answer(3, "-NAK 10s");
   Api("STREAM.PURGE.S");
   EXPECT_THAT(ConsumerInfo(), HasSubstr(R"("num_pending":0)"));
-  Fill("a");
+  Fill("ab");
   EXPECT_EQ(Delivered(), "7");
 }
+
+TEST_F(OrderPerKey, OnlyTheLatestDeliveryOfARemovedMessageFreesItsKey) {
+  Begin("aa");
+  EXPECT_EQ(Pull(), "1");
+  EXPECT_EQ(Answer(1, "-NAK"), "1");
+  Api("STREAM.MSG.DELETE.S", R"({"seq":1})");
+  EXPECT_EQ(Answer(1), "");
+  EXPECT_EQ(Answer(2), "2");
+}
+
+TEST_F(OrderPerKey, AWorkerOnARemovedMessageKeepsItsConsumerActive) {
+  Begin("a", R"(,"inactive_threshold":1000000000)");
+  EXPECT_EQ(Pull("1"), "1");
+  Api("STREAM.PURGE.S");
+  Delivered(5000);
+  EXPECT_THAT(ConsumerInfo(), HasSubstr(R"("num_ack_pending":0)"));
+}
+
+// A way to remove message 1, at the latest when message 2 comes after 5 s.
+struct WayOut {
+  const char* stream = "";
+  const char* first_header = "";
+  const char* second_header = "";
+  const char* verb = "INFO";
+  const char* request = "";
+};
+constexpr WayOut kWaysOut[] = {
+    {.stream = R"(,"max_age":4000000000)"},
+    {.stream = R"(,"max_msgs":1)"},
+    {.stream = R"(,"max_bytes":50)"},
+    {.stream = R"(,"max_msgs_per_subject":1)"},
+    {.stream = R"(,"allow_msg_ttl":true)", .first_header = "Nats-TTL: 1"},
+    {.stream = R"(,"allow_rollup_hdrs":true)", .second_header = "Nats-Rollup: sub"},
+    {.stream = R"(,"allow_rollup_hdrs":true)", .second_header = "Nats-Rollup: all"},
+    {.verb = "STREAM.MSG.DELETE.S", .request = R"({"seq":1})"},
+    {.verb = "STREAM.MSG.DELETE.S", .request = R"({"seq":1,"no_erase":true})"},
+    {.verb = "STREAM.PURGE.S"},
+    {.verb = "STREAM.PURGE.S", .request = R"({"filter":"s.a"})"},
+};
+
+// The way, the retention, the worker's answer, and whether the power fails before that.
+class RemovalInWork
+    : public OrderPerKey,
+      public testing::WithParamInterface<std::tuple<size_t, std::string, std::string, bool>> {};
+
+TEST_P(RemovalInWork, LeavesTheKeyBusyUntilTheDeliveryEnds) {
+  const auto& [index, retention, answer, crashes] = GetParam();
+  const WayOut& way = kWaysOut[index];
+  Begin("", R"(,"ack_wait":7000000000)", R"(,"retention":")" + retention + "\"" + way.stream);
+  Fill("a", way.first_header);
+  EXPECT_EQ(Pull("1"), "1");
+  Delivered(5000);
+  Api(way.verb, way.request);
+  Fill("a", way.second_header);
+  if (crashes) {
+    disk().FailAfter(0);
+    world().Kill();
+    disk().Crash([] { return false; });
+    disk().Heal();
+    Restart();
+  }
+  ASSERT_EQ(Stored(), 1U);
+  EXPECT_EQ(Pull(), "");
+  EXPECT_EQ(Delivered(1900), "");
+  EXPECT_EQ(answer.empty() ? Delivered(200) : Answer(1, answer), "2");
+}
+
+INSTANTIATE_TEST_SUITE_P(, RemovalInWork,
+                         testing::Combine(testing::Range<size_t>(0, std::size(kWaysOut)),
+                                          testing::Values("limits", "workqueue"),
+                                          testing::Values("+ACK", "-NAK", "+TERM", ""),
+                                          testing::Bool()));
 
 TEST_F(OrderPerKey, NoDeliveryIsForgottenByAPowerCut) {
   Begin("aaab");

@@ -198,3 +198,33 @@ def test_default_js_domain_lends_a_leaf_the_jetstream_of_its_hub(nodes, name):
     assert client.pull("KV_B", "c", 1)[0].body == b"v"
     assert SingleClient(pair.hub).count("KV_B") == 1
     assert error_code(client.try_api("STREAM.INFO.other")) == 10059
+
+
+@pytest.mark.parametrize("lender", ["hub", "edge"])
+@pytest.mark.parametrize("own, lent", [("own", "lent"), ("same", "same"), ("", ""), ("own", ""), ("", "lent")])
+def test_default_js_domain_on_a_server_with_jetstream_for_others(nodes, lender, own, lent):
+    default = f'default_js_domain: {{APP: "{lent}"}}\n'
+    borrows = domain(f'"{own}"').replace("APP { jetstream: enabled", "OTHER {jetstream: enabled}\nAPP {") + default
+    lends = domain(f'"{lent}"') + ("" if lent else default)
+    pair = start(nodes, **{f"{side}_top": lends if side == lender else borrows for side in ("hub", "edge")})
+    home, away = map(SingleClient, pair.ways[lender == "edge"])
+    away.add_stream("KV_B", subjects=["$KV.B.>"], allow_direct=True)
+    assert away.put("$KV.B.k", "v") == 1
+    assert away.request("$JS.API.DIRECT.GET.KV_B.$KV.B.k").body == b"v"
+    away.add_consumer("KV_B", "c")
+    assert away.pull("KV_B", "c", 1)[0].body == b"v"
+    assert home.count("KV_B") == 1
+    assert not [one for queue in away.queues.values() for one in queue if b"not enabled" in one.body]
+
+
+def test_a_dead_letter_above_max_payload_stays_off_links_and_frees_its_key(nodes):
+    pair = start(nodes, **{f"{side}_top": domain(side) + "max_payload: 4000\n" for side in ("hub", "edge")})
+    edge = SingleClient(pair.edge)
+    visitor(pair.edge, "hub").add_stream("DEAD", subjects=["$DLQ.>"])
+    edge.add_stream("S", retention="workqueue")
+    edge.add_consumer("S", "c", metadata={"martlet.order_by": "subject", "martlet.dead_letter": "term"})
+    for body in "x" * 4000, "next":
+        edge.once("S.a", body)
+        edge.request(edge.pull("S", "c", 1)[0].reply, "+TERM")
+    edge.wait_for_count("S", 1)
+    assert SingleClient(pair.hub).messages("DEAD") == {1: b"next"}
