@@ -1,6 +1,7 @@
 shard_lib = static_library('shard',
   'acceptor.cpp',
   'account_finder.cpp',
+  'account_hints.cpp',
   'admission.cpp',
   'affinity.cpp',
   'api_relay.cpp',

@@ -93,6 +93,7 @@ void Shard::Begin() {
   if (id_ == 0) {
     system_requests_.Open();
     resolver_port_.Open();
+    account_hints_.Open();
   }
   if (const unsigned open = shared_.placement.open_shards(); id_ >= open) {
     std::span<FrameLanes> lanes = shared_.frame_lanes;
@@ -120,6 +121,7 @@ void Shard::Run(const std::function<void()>& begun) {
   mqtt_.reset();
   system_requests_.Close();
   resolver_port_.Close();
+  account_hints_.Close();
   api_relay_.Close();
   streams_.reset();
   imports_.Close();

@@ -30,6 +30,7 @@
 #include "session/system/barriers.h"
 #include "session/system/system_requests.h"
 #include "session/trace/tracer.h"
+#include "shard/account_hints.h"
 #include "shard/admission.h"
 #include "shard/affinity.h"
 #include "shard/api_relay.h"
@@ -249,6 +250,9 @@ class Shard {
   Snapshots snapshots_;
   session::SystemRequests system_requests_;
   ResolverPort resolver_port_{context_};
+  AccountHints account_hints_{context_, [this](const session::AccountLookup& lookup) {
+                                clients_.OnAccountLookedUp(lookup);
+                              }};
   ApiRelay api_relay_;
   std::unique_ptr<StreamPort> streams_;         // only on a stream shard
   std::unique_ptr<session::MqttService> mqtt_;  // only with an MQTT port, and not on a stream shard

@@ -209,7 +209,8 @@ void Shard::TakeAccounts(const AccountsRecord& record) {
 
 void Shard::OnAccountLookedUp(const session::AccountLookupRecord& record) {
   const std::unique_ptr<session::AccountLookup> lookup(record.lookup);
-  lookup->client != 0 ? clients_.OnAccountLookedUp(*lookup) : streams_->OnAccountLookedUp(*lookup);
+  streams_ != nullptr ? streams_->OnAccountLookedUp(*lookup)
+                      : account_hints_.OnAccountLookedUp(*lookup);
 }
 
 void Shard::TellSettingsTaken() {

@@ -9,7 +9,7 @@ if is_variable('martlet_server')
   if has_replication
     test('stream-accounts-in-clusters', python3, args: pytest + files('test_in_clusters.py'),
       suite: 'integration')
-    foreach name : ['mirror_reads', 'new_leaders']
+    foreach name : ['account_hints', 'mirror_reads', 'new_leaders']
       test(name, python3, args: pytest + files('test_' + name + '.py'), suite: 'integration')
     endforeach
   endif
