@@ -16,6 +16,18 @@ Fault CheckEnd(const FieldReader& fields) {
   return fields.ok() && !fields.more() ? Fault() : kBadFields;
 }
 
+// As with nats-server, a filter with one of these control characters fails alone. Version 5 is told
+// why it is closed.
+bool IsWellFormedFilter(std::string_view filter, Version version) {
+  if (filter.empty()) return false;
+  while (version != Version::k5) {
+    const size_t at = filter.find_first_of("\t\n\f\r");
+    if (at == filter.npos || !IsText(filter.substr(0, at))) break;
+    filter.remove_prefix(at + 1);
+  }
+  return IsText(filter);
+}
+
 Fault DecodeProtocol(FieldReader& fields, Connect& out) {
   constexpr unsigned kBridgeBit = 0x80;
   const std::string_view name = fields.Binary();
@@ -219,9 +231,9 @@ Fault Decode(const Packet& packet, Version version, Subscribe& out) {
     });
   }
   while (fields.more()) {
-    Subscribe::Entry entry = {.filter = fields.Text()};
+    Subscribe::Entry entry = {.filter = fields.Binary()};
     entry.options.subscription_id = subscription_id;
-    if (entry.filter.empty()) return kBadFields;
+    if (!IsWellFormedFilter(entry.filter, version)) return kBadFields;
     if (subscribes) {
       if (const Fault fault = DecodeOptions(fields.Byte(), version, entry)) return fault;
     }
