@@ -5,6 +5,7 @@ mqtt_sources = files(
   'headers.cpp',
   'packet_reader.cpp',
   'properties.cpp',
+  'session_log.cpp',
   'session_record.cpp',
   'sparkplug.cpp',
   'stream_api.cpp',

@@ -17,7 +17,10 @@ namespace martlet::mqtt {
 inline constexpr unsigned kQos1Ids = 32749;
 inline constexpr unsigned kIdsInRange = 509;
 inline constexpr unsigned kConsumerRanges = 63;
-static_assert(kQos1Ids + kConsumerRanges * kIdsInRange <= UINT16_MAX);
+/// The rest are for messages whose own identifier is in use. Such a choice has to be stored.
+inline constexpr unsigned kFirstSpareId = 1 + kQos1Ids + kConsumerRanges * kIdsInRange;
+inline constexpr unsigned kSpareIds = UINT16_MAX + 1 - kFirstSpareId;
+static_assert(kSpareIds == 719);
 
 /// A part of the stored format: it must be the same in every release.
 inline unsigned RangeOf(std::string_view consumer) {

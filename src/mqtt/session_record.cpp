@@ -11,6 +11,10 @@
 namespace martlet::mqtt {
 namespace {
 
+// The name of the log is stored as an obsolete consumer. Release 0.2.0 keeps that when it only
+// sweeps the record, and drops it when it serves the session, after which the log is out of date.
+constexpr std::string_view kLogMarker = "$log_";
+
 std::string ToBase64(std::string_view bytes) {
   return absl::Base64Escape({bytes.data(), bytes.size()});
 }
@@ -32,6 +36,40 @@ bool IsStored(const SessionRecord& record, const FilterOptions& filter) {
   return record.expiry_s != 0 || filter.qos > 0;
 }
 
+// A filter with QoS 0 that still has its consumer is subscribed like one with QoS 1. Release 0.2.0
+// has to take it for that when it takes the subscription over.
+bool IsLowered(const SessionRecord& record, std::string_view key, const FilterOptions& filter) {
+  return filter.qos == 0 && record.consumers.contains(key);
+}
+
+void WriteConsumerStates(const SessionRecord& record, json::Writer& json) {
+  bool has_begun = false;
+  for (const auto& [key, consumer] : record.consumers) {
+    if (consumer.history.empty() && !consumer.reserves_ids) continue;
+    if (!std::exchange(has_begun, true)) {
+      json.Key("consumers");
+      json.BeginObject();
+    }
+    json.Key(key);
+    json.BeginObject();
+    json.Key("history");
+    json.BeginArray();
+    for (const QosHistory::Span& span : consumer.history.spans()) {
+      json.Value(span.last);
+      json.Value(span.qos);
+    }
+    json.EndArray();
+    json.OptionalMember("reserves", consumer.reserves_ids);
+    json.EndObject();
+  }
+  if (has_begun) json.EndObject();
+  if (!record.sent || record.disconnected_ms == 0 || record.has_ended) return;
+  json.Key("sent");
+  json.BeginObject();
+  for (const auto& [name, sequence] : *record.sent) json.OptionalMember(name, sequence);
+  json.EndObject();
+}
+
 void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json) {
   json.Key("martlet");
   json.BeginObject();
@@ -42,7 +80,12 @@ void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json
   json.Member("holds", record.may_hold_messages);
   json.OptionalMember("swept", record.is_swept);
   json.OptionalMember("ended", record.has_ended);
-  json.OptionalList("obsolete", record.obsolete);
+  std::vector<std::string> obsolete = record.obsolete;
+  if (!record.log.empty()) obsolete.push_back(std::string(kLogMarker) + record.log);
+  json.OptionalList("obsolete", obsolete);
+  json.OptionalMember("entries", record.log_entries);
+  json.OptionalMember("split", record.is_split);
+  WriteConsumerStates(record, json);
   json.OptionalList("left", record.left_shared);
   if (record.will) {
     json.Key("will");
@@ -51,13 +94,16 @@ void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json
   json.Key("options");
   json.BeginObject();
   for (const auto& [key, options] : record.filters) {
-    if (options == FilterOptions{.qos = options.qos} || !(whole || IsStored(record, options)))
+    const bool is_lowered = whole && IsLowered(record, key, options);
+    if ((options == FilterOptions{.qos = options.qos} && !is_lowered) ||
+        !(whole || IsStored(record, options)))
       continue;
     json.Key(key);
     json.BeginObject();
     json.OptionalMember("no_local", options.no_local);
     json.OptionalMember("retain_as_published", options.retain_as_published);
     json.OptionalMember("id", options.subscription_id);
+    json.OptionalMember("lowered", is_lowered);
     json.EndObject();
   }
   json.EndObject();
@@ -121,6 +167,20 @@ void ReadFilterOptions(const json::Value& object, FilterOptions& options) {
     if (name == "no_local") options.no_local = value.boolean;
     if (name == "retain_as_published") options.retain_as_published = value.boolean;
     if (name == "id") options.subscription_id = Clamped<uint32_t>(value, kVarintMax);
+    if (name == "lowered" && value.boolean) options.qos = 0;
+  });
+}
+
+void ReadConsumerState(const json::Value& object, StoredConsumer& consumer) {
+  ForEachMember(object, [&](std::string_view name, const json::Value& value) {
+    if (name == "reserves") consumer.reserves_ids = value.boolean;
+    if (name != "history") return;
+    size_t index = 0;
+    uint64_t last = 0;
+    json::ReadArray(value.text, [&](const json::Value& number) {
+      if (++index % 2 == 0) consumer.history.Add(Clamped<uint8_t>(number, kUnsubscribed), last);
+      last = Clamped<uint64_t>(number, INT64_MAX);
+    }).IgnoreError();
   });
 }
 
@@ -136,13 +196,32 @@ void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecor
   if (name == "will") record.will = ReadWill(value);
   if (name == "obsolete" && value.kind == json::Kind::kArray) {
     json::ReadArray(value.text, [&](const json::Value& one) {
-      if (IsConsumerName(one.text)) record.obsolete.emplace_back(one.text);
+      if (!IsConsumerName(one.text)) return;
+      if (one.text.starts_with(kLogMarker)) {
+        record.log = one.text.substr(kLogMarker.size());
+      } else {
+        record.obsolete.emplace_back(one.text);
+      }
     }).IgnoreError();
   }
   if (name == "left" && value.kind == json::Kind::kArray) {
     json::ReadArray(value.text, [&](const json::Value& one) {
       record.LeaveShared(std::string(one.text));
     }).IgnoreError();
+  }
+  if (name == "entries") record.log_entries = Clamped<uint64_t>(value, INT32_MAX);
+  if (name == "split") record.is_split = value.boolean;
+  if (name == "sent") {
+    record.sent.emplace();
+    ForEachMember(value, [&](std::string_view consumer, const json::Value& sequence) {
+      record.sent->emplace(consumer, Clamped<uint64_t>(sequence, INT64_MAX));
+    });
+  }
+  if (name == "consumers") {
+    ForEachMember(value, [&](std::string_view key, const json::Value& state) {
+      const auto consumer = record.consumers.find(key);
+      if (consumer != record.consumers.end()) ReadConsumerState(state, consumer->second);
+    });
   }
   if (name != "options") return;
   ForEachMember(value, [&](std::string_view key, const json::Value& options) {
@@ -202,7 +281,8 @@ std::string Encode(const SessionRecord& record, bool whole) {
   json.Key("subs");
   json.BeginObject();
   for (const auto& [key, options] : record.filters) {
-    if (whole || IsStored(record, options)) json.Member(key, options.qos);
+    if (whole || IsStored(record, options))
+      json.Member(key, whole && IsLowered(record, key, options) ? 1 : options.qos);
   }
   json.EndObject();
   json.Key("cons");

@@ -8,11 +8,13 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "mqtt/packet.h"
+#include "mqtt/qos_history.h"
 
 namespace martlet::mqtt {
 
@@ -36,6 +38,8 @@ struct StoredConsumer {
   std::string name;
   std::string deliver_subject;
   std::string config;  // JSON, as it was created
+  QosHistory history = {};
+  bool reserves_ids = false;  // its range of packet identifiers is another consumer's
 };
 
 struct SessionRecord {
@@ -61,6 +65,15 @@ struct SessionRecord {
   /// Shared filters with QoS of which it was a member, because their consumers may be unused now.
   std::vector<std::string> left_shared;
 
+  /// By the name of a consumer, the last stream sequence that the client was sent; 0 if it is not
+  /// listed. It is stored only when a connection ends, so after a crash there is nothing.
+  std::optional<ByKey<uint64_t>> sent;
+
+  std::string log;  // the name of the log that continues it (session_log.h); empty: there is none
+  uint64_t log_entries = 0;
+  bool is_split = false;          // its filters are in that log
+  std::set<std::string> changed;  // the keys of filters, since the last save
+
   /// The keys of all shared filters with QoS that it has, or has left.
   std::vector<std::string> SharedFilters() const;
   void LeaveShared(const std::string& key);
@@ -70,11 +83,16 @@ struct SessionRecord {
   size_t EstimatedBytes() const;
 };
 
+/// An upper bound for what a new filter adds to EstimatedBytes().
+constexpr size_t EstimatedFilterBytes(std::string_view key, uint8_t qos) {
+  return 5 * key.size() + (qos > 0 ? 512 : 80);
+}
+
 /// The key in `filters` to which a key of `consumers` belongs.
 std::string FilterKeyOf(std::string_view consumer_key);
 
 /// Nobody resumes a clean session, so its filters with QoS 0 are left out, unless it is to be
-/// `whole`.
+/// `whole`, for an upgrade in place.
 std::string Encode(const SessionRecord& record, bool whole = false);
 /// Nothing: it is no session record.
 std::optional<SessionRecord> DecodeSessionRecord(std::string_view json);

@@ -1,7 +1,7 @@
 // What MQTT reads from its streams, to which any client of the account may be able to write.
 //
-// Input: one text. It is read as a session record, as each answer of JetStream, as an ack subject
-// and as a payload of Sparkplug.
+// Input: one text. It is read as a session record, as an entry of its log, as each answer of
+// JetStream, as an ack subject and as a payload of Sparkplug.
 //
 // Held to be true, whatever comes: a record survives being saved; its names are safe in subjects;
 // it is swept exactly when it is due, and finally not at all; its will is sent at most once; an
@@ -14,9 +14,11 @@
 #include "base/check.h"
 #include "input.h"
 #include "json/reader.h"
+#include "mqtt/session_log.h"
 #include "mqtt/session_record.h"
 #include "mqtt/sparkplug.h"
 #include "mqtt/stream_api.h"
+#include "mqtt/write_order.h"
 #include "subject/subject.h"
 
 namespace martlet::fuzz {
@@ -70,7 +72,22 @@ void CheckRecord(std::string_view text) {
   CheckSweeps(*record, 60, true);
 }
 
+// The second time it replaces each filter with itself.
+void CheckLogEntry(std::string_view text) {
+  mqtt::SessionRecord record;
+  record.client_id = "dev";
+  if (!mqtt::ApplyLogEntry(text, 0, record)) return;
+  const auto filters = record.filters;
+  CHECK(mqtt::ApplyLogEntry(text, 1, record));
+  CHECK(record.filters == filters && record.obsolete.empty());
+  CheckRecord(Encode(record));
+}
+
 void CheckAnswer(std::string_view text) {
+  CHECK(mqtt::ReadStreamNames(text).names.size() <= text.size());
+  const std::string tagged = "$MQTT.JSA.o.W." + std::string(text);
+  if (const auto tag = mqtt::WriteTag::Parse(tagged))
+    CHECK(mqtt::WriteOrder().Admit(*tag, tag->stream) == (tag->distance == 0));
   const mqtt::ApiReply reply = mqtt::ReadApiReply({}, text);
   CHECK(!reply.ok() || text.empty() || IsObject(text));
   CHECK(!reply.ok() || !reply.is_temporary);
@@ -114,6 +131,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace martlet::fuzz;
   const std::string_view text = Input(data, size).Rest();
   CheckRecord(text);
+  CheckLogEntry(text);
   CheckAnswer(text);
   CheckAckSubject(text);
   CheckSparkplug(text);

@@ -21,20 +21,73 @@ constexpr uint64_t kPullMs = 5000;
 
 }  // namespace
 
-ConsumerFeed::ConsumerFeed(SessionFeeds& feeds, std::string key,
-                           const mqtt::StoredConsumer& consumer, bool is_new)
+ConsumerFeed::ConsumerFeed(SessionFeeds& feeds, std::string key, mqtt::StoredConsumer& consumer,
+                           uint64_t& sent, bool is_new)
     : feeds_(feeds),
       key_(std::move(key)),
       name_(consumer.name),
-      deliver_subject_(consumer.deliver_subject),
+      stored_(&consumer),
+      sent_(&sent),
       id_range_(mqtt::RangeOf(name_)),
-      is_new_(is_new) {}
+      is_new_(is_new),
+      may_repeat_(sent != 0) {}
+
+ConsumerFeed::ConsumerFeed(SessionFeeds& feeds, std::string key, std::string name)
+    : feeds_(feeds),
+      key_(std::move(key)),
+      name_(std::move(name)),
+      id_range_(mqtt::RangeOf(name_)) {}
 
 std::string_view ConsumerFeed::group() const { return mqtt::SplitFilter(key_).group; }
 
-void ConsumerFeed::Start() {
-  if (exists_ || call_ != nullptr) return;
-  std::exchange(is_new_, false) ? Create() : LookUp();
+bool ConsumerFeed::Start() {
+  if (exists_ || call_ != nullptr) return false;
+  is_new_ ? Create() : LookUp();
+  return true;
+}
+
+void ConsumerFeed::Stop() {
+  exists_ = false;
+  call_.reset();
+  silence_timer_.Disarm();
+}
+
+FilterChange& ConsumerFeed::change() {
+  if (change_ == nullptr) change_ = std::make_unique<FilterChange>(feeds_, *this, stored_->history);
+  return *change_;
+}
+
+void ConsumerFeed::SetOptions(const mqtt::FilterOptions& options) {
+  const uint8_t before = std::exchange(options_, options).qos;
+  const bool is_change = std::exchange(has_options_, true) && before != qos();
+  if (is_shared() || is_new_) return;
+  mqtt::QosHistory& history = stored_->history;
+  if (is_change) {
+    MqttSender& sender = feeds_.sender();
+    // A reset repeats all from the first unacknowledged message on, whatever its QoS.
+    for (const uint64_t sequence : sender.Unreceived(*this)) unconfirmed_.try_emplace(sequence);
+    history.Add(before);
+    if (qos() == mqtt::kUnsubscribed) {
+      history.EndAt(*sent_);
+      sender.DropAfter(*this, *sent_);
+    }
+  }
+  if (history.is_open()) feeds_.AskLastSequence(*this);
+  if (is_change || !history.empty() || qos() == 0 || qos() == mqtt::kUnsubscribed) change().Watch();
+}
+
+void ConsumerFeed::OnLastSequence(uint64_t sequence) {
+  const uint64_t sent = *sent_ == mqtt::kUnknownSequence ? 0 : *sent_;
+  change().OnLastSequence(std::max({sequence, position_.last_sequence, sent}));
+}
+
+// After a crash the consumer may have forgotten deliveries, so its first window counts as sent.
+void ConsumerFeed::EndRepeats() {
+  if (*sent_ == mqtt::kUnknownSequence) {
+    *sent_ = std::max(position_.last_sequence, position_.sent_before);
+    if (qos() == mqtt::kUnsubscribed) stored_->history.EndAt(*sent_);
+  }
+  if (std::exchange(may_repeat_, false)) feeds_.OnRepeated();
 }
 
 void ConsumerFeed::LookUp(uint64_t delay_ms) {
@@ -55,6 +108,11 @@ void ConsumerFeed::Create() {
   feeds_.sender().Forget(*this);
   position_ = {};
   unconfirmed_.clear();
+  *sent_ = 0;
+  if (!is_shared() && !stored_->history.empty()) {
+    stored_->history = {};
+    feeds_.MarkChanged(key_);
+  }
   account.api().Send(call_,
                      {.subject = account.ApiSubject("CONSUMER.CREATE", stream, name_),
                       .body = mqtt::CreateConsumerBody(stream, feeds_.ConfigOf(*this))},
@@ -66,7 +124,9 @@ void ConsumerFeed::OnInfo(const mqtt::ApiReply& reply) {
     if (reply.is_temporary) LookUp(mqtt_limits::kRetryMs);
     return feeds_.OnFailed(*this, reply);  // which may delete this
   }
+  if (change_ != nullptr && change_->OnConsumerFound()) return LookUp();
   exists_ = true;
+  is_new_ = false;
   if (is_shared()) {
     Listen();
     Pull();
@@ -76,9 +136,13 @@ void ConsumerFeed::OnInfo(const mqtt::ApiReply& reply) {
     is_caught_up_ |= !resets && info.undelivered == 0;
     if (!is_suspended_) resets ? Reset() : Listen();
     if (!resets) AwaitDelivery(info);
-    feeds_.sender().OnSettled();
+    if (*sent_ <= (info.unacknowledged > 0 ? info.ack_floor_sequence : info.delivered_sequence))
+      *sent_ = 0;
+    if (*sent_ == 0 || !info.can_reset || info.unacknowledged + info.undelivered == 0) EndRepeats();
+    feeds_.sender().OnSettled(*this);
   }
-  feeds_.OnProgress();
+  feeds_.sender().Flush();
+  feeds_.OnProgress(this);
 }
 
 void ConsumerFeed::Reset() {
@@ -100,6 +164,7 @@ void ConsumerFeed::Reset() {
         if (!is_suspended_) Listen();
         const mqtt::ConsumerInfo info = mqtt::ReadConsumerInfo(reply.body);
         if (position_.next_delivery == 1) AwaitDelivery(info);
+        if (info.undelivered + info.unacknowledged == 0) EndRepeats();
         if (is_caught_up_) return;
         is_caught_up_ = info.undelivered + info.unacknowledged == 0;
         feeds_.OnProgress();
@@ -109,7 +174,7 @@ void ConsumerFeed::Reset() {
 void ConsumerFeed::Listen() {
   MqttAccount& account = feeds_.account();
   account.bus().Open(inbox_, account.id(),
-                     is_shared() ? feeds_.PullSubject(*this) : deliver_subject_,
+                     is_shared() ? feeds_.PullSubject(*this) : stored_->deliver_subject,
                      [this](const BusMessage& message) { OnMessage(message); });
 }
 
@@ -187,11 +252,16 @@ void ConsumerFeed::OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& mess
     if (at.pending == 0 && !std::exchange(is_caught_up_, true)) feeds_.OnProgress();
   } else if (Offer(at, message, is_new)) {
     position_.Take(at);
-    feeds_.sender().OnSettled();
+    if (may_repeat_ &&
+        (at.sequence >= *sent_ || at.pending == 0 ||
+         ++repeats_ >= mqtt_limits::MaxAckPending(*feeds_.account().context().options)))
+      EndRepeats();
+    feeds_.sender().OnSettled(*this);
   } else {
     is_suspended_ = true;
     inbox_.Close();
     feeds_.AwaitRoom(*this);
+    EndRepeats();
   }
 }
 
@@ -200,23 +270,28 @@ bool ConsumerFeed::Offer(const mqtt::DeliveryInfo& at, const BusMessage& message
   std::string_view subject = message.stored_subject;
   const bool has_subject = subject.starts_with(mqtt::kMessagePrefix);
   subject.remove_prefix(has_subject ? mqtt::kMessagePrefix.size() : 0);
-  const MqttSender::Offer offer = {.feed = this,
-                                   .sequence = at.sequence,
-                                   .delivery = at.delivery,
-                                   .options = options_,
-                                   .dup = position_.IsDuplicate(at),
-                                   .subject = subject,
-                                   .headers = message.headers,
-                                   .body = message.body};
+  MqttSender::Offer offer = {.feed = this,
+                             .sequence = at.sequence,
+                             .delivery = at.delivery,
+                             .options = options_,
+                             .dup = is_shared() || *sent_ == mqtt::kUnknownSequence
+                                        ? position_.IsDuplicate(at)
+                                        : at.sequence <= *sent_,
+                             .subject = subject,
+                             .headers = message.headers,
+                             .body = message.body};
   MqttSender& sender = feeds_.sender();
   if (sender.Repeat(offer, at.count > 1)) return true;
-  if (!is_new || !has_subject ||
+  if (!is_shared()) offer.options.qos = stored_->history.QosAt(at.sequence, qos());
+  if (!is_new || !has_subject || offer.options.qos == mqtt::kUnsubscribed ||
+      (offer.options.qos == 0 && offer.dup) ||
+      (change_ != nullptr && change_->WasForwarded(at.sequence, subject, message.body)) ||
       (subject.starts_with('$') &&
        mqtt::HidesFromWildcard(mqtt::SplitFilter(key_).subject, subject))) {
     Ack(at.sequence, at.delivery);
     return true;
   }
-  if (options_.qos == 2) unconfirmed_.try_emplace(at.sequence);
+  if (confirms_acks()) unconfirmed_.try_emplace(at.sequence);
   if (sender.Take(offer)) return true;
   unconfirmed_.erase(at.sequence);
   return false;
@@ -246,7 +321,7 @@ void ConsumerFeed::Signal(uint64_t sequence, uint64_t delivery, std::string_view
 }
 
 void ConsumerFeed::Ack(uint64_t sequence, uint64_t delivery) {
-  if (ack_prefix_.empty() || (options_.qos < 2 && !unconfirmed_.contains(sequence)))
+  if (ack_prefix_.empty() || (!confirms_acks() && !unconfirmed_.contains(sequence)))
     return Signal(sequence, delivery, {});
   feeds_.account().api().Send(unconfirmed_[sequence],
                               {.subject = AckSubject(sequence, delivery), .repairs = false},
@@ -256,7 +331,7 @@ void ConsumerFeed::Ack(uint64_t sequence, uint64_t delivery) {
                                   return Ack(sequence, delivery);
                                 }
                                 unconfirmed_.erase(sequence);
-                                feeds_.sender().OnSettled();
+                                feeds_.sender().OnSettled(*this);
                               });
 }
 
@@ -274,9 +349,9 @@ void ConsumerFeed::KeepAlive(uint64_t sequence, uint64_t delivery) {
   Signal(sequence, delivery, "+WPI");
 }
 
-bool ConsumerFeed::IsSettled(uint64_t sequence) const {
-  return position_.last_sequence >= sequence &&
-         (unconfirmed_.empty() || unconfirmed_.begin()->first > sequence);
+uint64_t ConsumerFeed::settled_sequence() const {
+  return std::min(position_.last_sequence,
+                  unconfirmed_.empty() ? UINT64_MAX : unconfirmed_.begin()->first - 1);
 }
 
 void ConsumerFeed::Export(handover::Writer& out) const {
@@ -291,11 +366,15 @@ void ConsumerFeed::Export(handover::Writer& out) const {
        {position_.can_reset, exists_ && !waits, is_caught_up_, is_suspended_, inbox_.is_open()}) {
     out.Flag(flag);
   }
-  const handover::Writer::Group all(out);
-  for (const auto& [sequence, call] : unconfirmed_) {
-    out.Number(sequence);
-    out.Flag(call != nullptr);
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& [sequence, call] : unconfirmed_) {
+      out.Number(sequence);
+      out.Flag(call != nullptr);
+    }
   }
+  out.Number(*sent_);
+  out.Flag(may_repeat_);
 }
 
 void ConsumerFeed::Import(handover::Reader& in) {
@@ -315,6 +394,12 @@ void ConsumerFeed::Import(handover::Reader& in) {
     unconfirmed_.try_emplace(sequence);
     if (all.Flag()) acks_to_repeat_.push_back(sequence);
   }
+  if (in.more()) {
+    *sent_ = in.Number(mqtt::kUnknownSequence);
+  } else if (exists_) {
+    *sent_ = std::max(position_.last_sequence, position_.sent_before);
+  }
+  may_repeat_ = in.Flag();
 }
 
 void ConsumerFeed::OnTakenOver() {

@@ -1,7 +1,10 @@
 mqtt_session_sources = files(
   'api_client.cpp',
   'consumer_feed.cpp',
+  'filter_change.cpp',
+  'id_reservations.cpp',
   'importers.cpp',
+  'link_copies.cpp',
   'mqtt_account.cpp',
   'mqtt_bus.cpp',
   'mqtt_client.cpp',
@@ -16,6 +19,7 @@ mqtt_session_sources = files(
   'responses.cpp',
   'retained_reader.cpp',
   'session_feeds.cpp',
+  'session_log_reader.cpp',
   'session_store.cpp',
   'store_queue.cpp',
   'stream_setup.cpp',

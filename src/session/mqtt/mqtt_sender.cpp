@@ -48,9 +48,33 @@ bool MqttSender::IsForClient(const Offer& offer) const {
 
 bool MqttSender::Take(const Offer& offer) {
   if (waiting_.empty() && TrySend(offer)) return true;
-  if (offer.feed != nullptr && waiting_bytes_ >= WaitingBytesMax()) return false;
+  // New messages leave room for the repeated ones that must pass them.
+  const size_t bytes_max = WaitingBytesMax() / (repeats_timer_.armed() && !offer.dup ? 2 : 1);
+  if (offer.feed != nullptr && waiting_bytes_ >= bytes_max) return false;
   Enqueue(offer);
+  // Ahead of its turn, or each would wait for the disk.
+  constexpr size_t kReservedAhead = 128;
+  if (offer.feed != nullptr && offer.feed->reserves_ids() && !is_held_ && QosOf(offer) == 2 &&
+      reservations().size() < kReservedAhead)
+    Reserve(offer);
   return true;
+}
+
+void MqttSender::SendLiveCopy(const Offer& offer) {
+  if (!mqtt_.client().closing() && IsForClient(offer)) Write(offer, 0, 0, /*is_stored=*/false);
+}
+
+void MqttSender::AwaitRepeats() {
+  ShardContext& context = mqtt_.client().context();
+  context.timers.Arm(repeats_timer_, mqtt_limits::ApiDeadlineMs(*context.options));
+}
+
+void MqttSender::OnRepeated() {
+  repeats_timer_.Disarm();
+  waiting_.sort([](const Waiting& a, const Waiting& b) {
+    return a.offer.dup != b.offer.dup ? a.offer.dup : a.offer.sequence < b.offer.sequence;
+  });
+  Flush();
 }
 
 void MqttSender::Enqueue(const Offer& offer) {
@@ -82,11 +106,12 @@ uint16_t MqttSender::ChoosePacketId(const Offer& offer, uint8_t qos) {
     }
     return last_packet_id_;
   }
+  if (qos == 2 && offer.feed != nullptr) return ChooseStableId(offer);
   const unsigned range = offer.feed == nullptr ? 0 : offer.feed->id_range();
   const uint64_t sequence = offer.feed == nullptr ? last_packet_id_++ : offer.sequence;
   // Nothing depends on the identifier of a message with QoS 1, so it may take the next free one.
   constexpr uint64_t kTries = 64;
-  for (uint64_t i = 0; i < (qos == 2 ? 1 : kTries); ++i) {
+  for (uint64_t i = 0; i < kTries; ++i) {
     const uint16_t id = mqtt::PacketIdOf(qos, range, sequence + i);
     if (!in_flight_.contains(id)) return id;
   }
@@ -98,7 +123,7 @@ bool MqttSender::TrySend(const Offer& offer) {
   constexpr int64_t kOutputBytesMax = 1 << 20;
   ClientSession& client = mqtt_.client();
   const Options& options = *client.context().options;
-  if (is_held_ || client.closing()) return false;
+  if (is_held_ || repeats_timer_.armed() || client.closing()) return false;
   // What the socket does not take stays in the stream, so a slow client is not closed for it.
   if (static_cast<int64_t>(client.outbound().pending_bytes()) >
       std::min(kOutputBytesMax, options.max_pending_bytes / 4)) {
@@ -119,6 +144,8 @@ bool MqttSender::TrySend(const Offer& offer) {
     if (offer.feed != nullptr) offer.feed->Ack(offer.sequence, offer.delivery);
     return true;
   }
+  if (offer.feed != nullptr) offer.feed->OnSent(offer.sequence);
+  if (offer.feed != nullptr && qos == 0) offer.feed->Ack(offer.sequence, offer.delivery);
   if (qos == 0) return true;
   in_flight_[packet_id] = {
       .feed = offer.feed, .sequence = offer.sequence, .delivery = offer.delivery, .qos = qos};
@@ -129,7 +156,7 @@ bool MqttSender::TrySend(const Offer& offer) {
 }
 
 // Returns false if it has expired, or the client cannot take it.
-bool MqttSender::Write(const Offer& offer, uint8_t qos, uint16_t packet_id) {
+bool MqttSender::Write(const Offer& offer, uint8_t qos, uint16_t packet_id, bool is_stored) {
   ClientSession& client = mqtt_.client();
   delivery::ShardStats& stats = client.context().stats;
   const mqtt::Marks marks = mqtt::ReadMarks(offer.headers);
@@ -144,7 +171,7 @@ bool MqttSender::Write(const Offer& offer, uint8_t qos, uint16_t packet_id) {
   if (!mqtt_.Write({.subject = offer.subject,
                     .headers = offer.headers,
                     .payload = offer.body,
-                    .is_stored = true,
+                    .is_stored = is_stored,
                     .retain = is_retained || (marks.retain && offer.options.retain_as_published),
                     .dup = offer.dup,
                     .qos = qos,
@@ -199,18 +226,23 @@ mqtt::Fault MqttSender::OnAck(const mqtt::Ack& ack) {
     return {};
   }
   InFlight& message = found->second;
+  // As with nats-server, the client can end its exchange, and the message still needs its PUBACK.
+  if (message.qos == 1 && ack.type != PacketType::kPuback && mqtt_.version() != mqtt::Version::k5) {
+    if (is_received) mqtt_.SendAck({PacketType::kPubrel, ack.packet_id});
+    return {};
+  }
   const bool fits = ack.type == PacketType::kPuback   ? message.qos == 1
                     : ack.type == PacketType::kPubrec ? message.qos == 2
                                                       : message.stage >= Stage::kReleased;
   if (!fits) return {Reason::kProtocolError, "the acknowledgement does not fit the message"};
 
   if (is_received) {
-    if (message.stage == Stage::kSent && message.feed != nullptr && mqtt_.session().is_durable()) {
+    if (message.stage == Stage::kSent && mqtt_.session().is_durable()) {
       message.stage = Stage::kStoring;
       StoreRelease(ack.packet_id);
     } else if (message.stage == Stage::kSent) {
       SendRelease(ack.packet_id, message);
-    } else if (message.stage != Stage::kStoring) {
+    } else if (message.stage == Stage::kReleased) {
       mqtt_.SendAck({PacketType::kPubrel, ack.packet_id});
     }
     return {};
@@ -224,7 +256,7 @@ mqtt::Fault MqttSender::OnAck(const mqtt::Ack& ack) {
   if (message.has_release) {
     message.stage = Stage::kCompleted;
     completed_.push_back(ack.packet_id);
-    OnSettled();
+    DeleteReleases();
   } else {
     Erase(ack.packet_id);
   }
@@ -236,9 +268,32 @@ void MqttSender::Erase(uint16_t packet_id) {
   const InFlight message = in_flight_.extract(packet_id).mapped();
   if (message.feed != nullptr) packet_ids_.erase(Key(message.feed, message.sequence));
   if (!release_calls_.empty()) release_calls_.erase(packet_id);
+  if (message.qos < 2 || packet_id >= mqtt::kFirstSpareId) return;
+  is_stalled_ = false;
+  stall_timer_.Disarm();
+}
+
+std::vector<uint64_t> MqttSender::Unreceived(const ConsumerFeed& feed) const {
+  std::vector<uint64_t> sequences;
+  for (const auto& [key, packet_id] : packet_ids_) {
+    if (key.first == &feed &&
+        (packet_id == 0 || in_flight_.find(packet_id)->second.stage < Stage::kReleased))
+      sequences.push_back(key.second);
+  }
+  return sequences;
+}
+
+void MqttSender::DropAfter(ConsumerFeed& feed, uint64_t sequence) {
+  for (auto one = waiting_.begin(); one != waiting_.end();) {
+    const bool drops = one->offer.feed == &feed && one->offer.sequence > sequence;
+    if (drops) feed.Ack(one->offer.sequence, one->offer.delivery);
+    one = drops ? Dequeue(one) : std::next(one);
+  }
 }
 
 void MqttSender::Forget(ConsumerFeed& feed) {
+  if (feed.has_releases()) ForgetReleases();
+  if (reservations_ != nullptr) reservations_->DeleteUpTo(feed, UINT64_MAX);
   for (auto one = waiting_.begin(); one != waiting_.end();) {
     if (one->offer.feed == &feed) feed.GiveBack(one->offer.sequence, one->offer.delivery);
     one = one->offer.feed == &feed ? Dequeue(one) : std::next(one);
@@ -261,10 +316,14 @@ void MqttSender::OnTimer() {
     if (one.offer.feed != nullptr)
       one.offer.feed->KeepAlive(one.offer.sequence, one.offer.delivery);
   }
-  if (mqtt_.version() == mqtt::Version::k5) {
-    for (const auto& [packet_id, message] : in_flight_) {
+  for (auto& [packet_id, message] : in_flight_) {
+    if (mqtt_.version() == mqtt::Version::k5) {
       if (message.feed != nullptr && message.stage == Stage::kSent)
         message.feed->KeepAlive(message.sequence, message.delivery);
+    } else if (message.stage == Stage::kReleased && !message.has_release && ++message.ticks > 2) {
+      // No consumer repeats this one.
+      message.ticks = 1;
+      mqtt_.SendAck({PacketType::kPubrel, packet_id});
     }
   }
   if (!waiting_.empty() || !in_flight_.empty()) return ArmTimer();
@@ -294,17 +353,21 @@ void MqttSender::Export(handover::Writer& out) const {
       out.Number(message.release_delivery);
     }
   }
-  const handover::Writer::Group all(out);
-  for (const Waiting& waiting : waiting_) {
-    const Offer& offer = waiting.offer;
-    const handover::Writer::Group one(out);
-    write_feed(offer.feed);
-    out.Number(offer.sequence);
-    out.Number(offer.delivery);
-    ExportOptions(offer.options, out);
-    out.Flag(offer.dup);
-    for (const std::string_view text : {offer.subject, offer.headers, offer.body}) out.Text(text);
+  {
+    const handover::Writer::Group all(out);
+    for (const Waiting& waiting : waiting_) {
+      const Offer& offer = waiting.offer;
+      const handover::Writer::Group one(out);
+      write_feed(offer.feed);
+      out.Number(offer.sequence);
+      out.Number(offer.delivery);
+      ExportOptions(offer.options, out);
+      out.Flag(offer.dup);
+      for (const std::string_view text : {offer.subject, offer.headers, offer.body}) out.Text(text);
+    }
   }
+  const handover::Writer::Group reserved(out);
+  if (reservations_ != nullptr) reservations_->Export(out);
 }
 
 void MqttSender::Import(handover::Reader& in,
@@ -343,14 +406,16 @@ void MqttSender::Import(handover::Reader& in,
                          .body = one.Text()};
     if (!packet_ids_.contains(Key(offer.feed, offer.sequence))) Enqueue(offer);
   }
+  if (handover::Reader all = fields.Group(); all.more()) reservations().Import(all, find);
 }
 
 void MqttSender::OnTakenOver() {
   for (const auto& [packet_id, message] : in_flight_) {
     if (message.stage == Stage::kStoring) StoreRelease(packet_id);
   }
+  if (reservations_ != nullptr) reservations_->OnTakenOver();
   if (!in_flight_.empty()) ArmTimer();
-  OnSettled();
+  DeleteReleases();
   Flush();
 }
 

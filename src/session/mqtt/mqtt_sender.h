@@ -6,6 +6,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,7 @@
 #include "mqtt/decode.h"
 #include "mqtt/stream_api.h"
 #include "session/mqtt/api_client.h"
+#include "session/mqtt/id_reservations.h"
 
 namespace martlet::session {
 
@@ -61,7 +63,14 @@ class MqttSender {
   void OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at, std::string_view headers,
                  bool is_new, absl::FunctionRef<ConsumerFeed*(std::string_view)> find);
   /// A feed has got further with its acks.
-  void OnSettled();
+  void OnSettled(const ConsumerFeed& feed);
+  /// Those that are no longer needed.
+  void DeleteReleases();
+  /// With QoS 0, past the queue.
+  void SendLiveCopy(const Offer& offer);
+  /// Nothing is sent until OnRepeated(), and then first what earlier connections have sent.
+  void AwaitRepeats();
+  void OnRepeated();
 
   /// Sends what has room now.
   void Flush();
@@ -77,6 +86,10 @@ class MqttSender {
   void AwaitRoom() { awaits_room_ = true; }
   /// The feed ends. Members of a shared subscription give back what they have not finished.
   void Forget(ConsumerFeed& feed);
+  /// The sequences of its messages that wait, or that the client has not acknowledged.
+  std::vector<uint64_t> Unreceived(const ConsumerFeed& feed) const;
+  /// Acknowledges its waiting messages behind this one, unsent.
+  void DropAfter(ConsumerFeed& feed, uint64_t sequence);
 
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in, absl::FunctionRef<ConsumerFeed*(std::string_view)> find);
@@ -93,6 +106,7 @@ class MqttSender {
     uint8_t qos = 2;
     Stage stage = Stage::kSent;
     bool has_release = false;
+    uint8_t ticks = 0;                 // of the timer, since its PUBREL
     ConsumerFeed* releases = nullptr;  // once that has delivered its release
     uint64_t release_sequence = 0;
     uint64_t release_delivery = 0;
@@ -106,7 +120,12 @@ class MqttSender {
   bool IsForClient(const Offer& offer) const;
   bool TrySend(const Offer& offer);
   uint16_t ChoosePacketId(const Offer& offer, uint8_t qos);
-  bool Write(const Offer& offer, uint8_t qos, uint16_t packet_id);
+  uint16_t ChooseStableId(const Offer& offer);
+  IdReservations& reservations();
+  void Reserve(const Offer& offer);
+  void OnStalled();
+  void ForgetReleases();
+  bool Write(const Offer& offer, uint8_t qos, uint16_t packet_id, bool is_stored = true);
   void Enqueue(const Offer& offer);
   std::list<Waiting>::iterator Dequeue(std::list<Waiting>::iterator waiting);
   void StoreRelease(uint16_t packet_id, uint64_t delay_ms = 0);
@@ -126,8 +145,12 @@ class MqttSender {
   size_t unfinished_ = 0;  // of those in flight, as the client counts them
   uint16_t last_packet_id_ = 0;
   bool is_held_ = false;
+  bool is_stalled_ = false;  // a message waits for an identifier, and none becomes free
   bool awaits_room_ = false;
   std::function<void()> on_room_;
+  std::unique_ptr<IdReservations> reservations_;  // few sessions need them
+  base::Timer repeats_timer_ = base::Timer::Bind<&MqttSender::OnRepeated>(this);
+  base::Timer stall_timer_ = base::Timer::Bind<&MqttSender::OnStalled>(this);
   base::Timer timer_ = base::Timer::Bind<&MqttSender::OnTimer>(this);
 };
 

@@ -1,4 +1,4 @@
-// The members of MqttSender that store, find and delete the releases of QoS 2.
+// The members of MqttSender for QoS 2 to a durable session: packet identifiers and releases.
 #include <algorithm>
 #include <utility>
 
@@ -11,16 +11,44 @@
 #include "session/mqtt/mqtt_session.h"
 
 namespace martlet::session {
-namespace {
-
-constexpr std::string_view kReleasedMessageHeader = "Nmqtt-Seq";  // {consumer}.{sequence}
-
-// Both sides of a leaf link store a release, and each may have a session with this client id.
-constexpr std::string_view kSessionHeader = "Nmqtt-Session";
-
-}  // namespace
 
 using mqtt::PacketType;
+
+IdReservations& MqttSender::reservations() {
+  if (reservations_ == nullptr)
+    reservations_ = std::make_unique<IdReservations>(mqtt_, [this] { Flush(); });
+  return *reservations_;
+}
+
+void MqttSender::Reserve(const Offer& offer) {
+  reservations().Reserve(*offer.feed, offer.sequence,
+                         [this](uint16_t packet_id) { return in_flight_.contains(packet_id); });
+}
+
+// Returns 0 if the message has to wait. While the client frees identifiers, that is cheaper than a
+// reservation.
+uint16_t MqttSender::ChooseStableId(const Offer& offer) {
+  constexpr uint64_t kStallMs = 100;
+  const ConsumerFeed& feed = *offer.feed;
+  if (reservations_ != nullptr) {
+    if (const std::optional<uint16_t> reserved = reservations_->Find(feed, offer.sequence))
+      return in_flight_.contains(*reserved) ? uint16_t{0} : *reserved;
+  }
+  const uint16_t computed = mqtt::PacketIdOf(2, feed.id_range(), offer.sequence);
+  if (!feed.reserves_ids() && !in_flight_.contains(computed)) return computed;
+  if (feed.reserves_ids() || is_stalled_) {
+    Reserve(offer);
+  } else if (!stall_timer_.armed()) {
+    mqtt_.session().account().context().timers.Arm(stall_timer_, kStallMs);
+  }
+  return 0;
+}
+
+void MqttSender::OnStalled() {
+  // Otherwise it may be the store that is slow.
+  is_stalled_ = release_calls_.empty();
+  Flush();
+}
 
 void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
   const InFlight& message = in_flight_.find(packet_id)->second;
@@ -28,8 +56,8 @@ void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
   mqtt::AddHeader("Nmqtt-PubRel", std::to_string(packet_id), headers);
   mqtt::AddHeader(kSessionHeader, mqtt_.session().account().SessionSubject(mqtt_.hash()), headers);
   if (message.feed != nullptr) {
-    mqtt::AddHeader(kReleasedMessageHeader,
-                    message.feed->name() + "." + std::to_string(message.sequence), headers);
+    mqtt::AddHeader(kSequenceHeader, message.feed->name() + "." + std::to_string(message.sequence),
+                    headers);
   }
   const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
     if (reply.is_temporary) return StoreRelease(packet_id, mqtt_limits::kRetryMs);
@@ -66,11 +94,16 @@ void MqttSender::OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at,
     return releases.Ack(at.sequence, at.delivery);
   const auto packet_id = static_cast<uint16_t>(
       mqtt::ParseCount(mqtt::LastHeader(headers, "Nmqtt-PubRel")).value_or(0));
-  const std::string_view named = mqtt::LastHeader(headers, kReleasedMessageHeader);
+  const std::string_view named = mqtt::LastHeader(headers, kSequenceHeader);
   const size_t dot = std::min(named.find('.'), named.size());
   ConsumerFeed* const feed = find(named.substr(0, dot));
   const uint64_t sequence =
       mqtt::ParseCount(named.substr(std::min(dot + 1, named.size()))).value_or(0);
+  if (const auto reserved = mqtt::ParseCount(mqtt::LastHeader(headers, kReservedHeader))) {
+    if (feed == nullptr) return releases.Ack(at.sequence, at.delivery);
+    return reservations().OnDelivery(releases, at, *feed, sequence,
+                                     static_cast<uint16_t>(*reserved));
+  }
 
   auto found = in_flight_.find(packet_id);
   if (found == in_flight_.end() && is_new && packet_id != 0) {
@@ -106,14 +139,32 @@ void MqttSender::OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at,
   message->release_sequence = at.sequence;
   message->release_delivery = at.delivery;
   if (message->stage < Stage::kReleased) SendRelease(packet_id, *message);
-  OnSettled();
+  DeleteReleases();
 }
 
-void MqttSender::OnSettled() {
+// They went with their consumer.
+void MqttSender::ForgetReleases() {
+  completed_.clear();
+  std::vector<uint16_t> completed;
+  for (auto& [packet_id, message] : in_flight_) {
+    message.has_release = false;
+    message.releases = nullptr;
+    message.release_sequence = 0;
+    if (message.stage == Stage::kCompleted) completed.push_back(packet_id);
+  }
+  for (const uint16_t packet_id : completed) Erase(packet_id);
+}
+
+void MqttSender::OnSettled(const ConsumerFeed& feed) {
+  DeleteReleases();
+  if (reservations_ != nullptr && reservations_->DeleteUpTo(feed, feed.settled_sequence())) Flush();
+}
+
+void MqttSender::DeleteReleases() {
   std::erase_if(completed_, [this](uint16_t packet_id) {
     const InFlight& message = in_flight_.find(packet_id)->second;
     if (message.releases == nullptr ||
-        (message.feed != nullptr && !message.feed->IsSettled(message.sequence))) {
+        (message.feed != nullptr && message.feed->settled_sequence() < message.sequence)) {
       return false;
     }
     const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
@@ -122,7 +173,7 @@ void MqttSender::OnSettled() {
         return Flush();
       }
       completed_.push_back(packet_id);
-      OnSettled();
+      DeleteReleases();
     };
     mqtt_.session().account().api().Send(release_calls_[packet_id],
                                          {.subject = message.releases->AckSubject(

@@ -81,7 +81,8 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
     // The messages that fill the store may be this session's.
     const bool may_drain = outcome == Outcome::kFull && store_.is_resumed();
     if (outcome != Outcome::kSaved && !needs_nothing && !may_drain)
-      return client_->OnSessionRefused(reason);
+      return client_->OnSessionRefused(
+          outcome == Outcome::kCollision ? mqtt::Reason::kInvalidClientId : reason);
     stage_ = Stage::kConnected;
     store_.Settle();
     client_->OnSessionReady(store_.is_resumed());

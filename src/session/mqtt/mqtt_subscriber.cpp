@@ -28,21 +28,29 @@ MqttSubscriber::MqttSubscriber(MqttClient& client, MqttSender& sender)
     feeds_.OnRoom();
     retained_.Continue();
   });
+  client.session().set_restart_feed([this](std::string_view name) { return feeds_.Restart(name); });
 }
 
 mqtt::SessionRecord& MqttSubscriber::record() const { return mqtt_.session().record(); }
 
 void MqttSubscriber::Restore() {
   // The record may be another user's, or from a server with other limits.
-  bool is_changed = std::erase_if(record().filters, [this](const auto& filter) {
-                      return !MaySubscribe(filter.first);
+  mqtt::SessionRecord& own = record();
+  bool is_changed = std::erase_if(own.filters, [&](const auto& filter) {
+                      if (MaySubscribe(filter.first)) return false;
+                      own.changed.insert(filter.first);
+                      return true;
                     }) > 0;
-  for (auto& [key, options] : record().filters) {
+  for (auto& [key, consumer] : own.consumers) {
+    if (!consumer.history.empty() && !MaySubscribe(mqtt::FilterKeyOf(key))) consumer.history = {};
+  }
+  for (auto& [key, options] : own.filters) {
     if (!mqtt::SplitFilter(key).group.empty()) options.qos = std::min<uint8_t>(options.qos, 1);
     has_no_local_ |= options.no_local;
-    Listen(key, options, true);
   }
   is_changed |= feeds_.Restore();
+  for (const auto& [key, options] : own.filters) ApplyToIndex({.key = key});
+  feeds_.AwaitRepeats();
   is_changed ? mqtt_.session().Save() : feeds_.Start();
 }
 
@@ -64,9 +72,24 @@ bool MqttSubscriber::MaySubscribe(std::string_view key) const {
           (parts.parent.empty() || allowed->MaySubscribe(parts.parent, parts.group)));
 }
 
-// `record_bytes` is 0 until it is needed.
-Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos, size_t& record_bytes) const {
-  constexpr size_t kConsumerBytes = 512;
+bool MqttSubscriber::FitsInRecord(std::string_view key, uint8_t qos) {
+  // The names of all its consumers have to fit into one message, when it is discarded.
+  constexpr size_t kMessagesMax = 8;
+  constexpr size_t kOwnBytes = 1024;
+  const int64_t payload = mqtt_.client().context().options->max_payload_bytes;
+  if (payload <= 0 || (qos == 0 && record().expiry_s == 0)) return true;
+  const size_t more = mqtt::EstimatedFilterBytes(key, qos);
+  const size_t bytes_max = kMessagesMax * static_cast<size_t>(payload);
+  if ((record_bytes_ == 0 || record_bytes_ + more > bytes_max) &&
+      !std::exchange(request_->has_measured, true))
+    record_bytes_ = record().EstimatedBytes();
+  if (kOwnBytes + more > static_cast<size_t>(payload) || record_bytes_ + more > bytes_max)
+    return false;
+  record_bytes_ += more;
+  return true;
+}
+
+Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos) {
   const ClientSession& client = mqtt_.client();
   ShardContext& context = client.context();
   if (!MaySubscribe(key)) {
@@ -79,16 +102,10 @@ Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos, size_t& record
   int64_t limit = context.options->max_subscriptions == 0 ? -1 : context.options->max_subscriptions;
   if (const auth::Membership* const limits = client.account_limits())
     limit = LowerLimit(limit, limits->max_subscriptions);
-  bool is_full = context.outbox.interconnect().memory().is_short() ||
-                 (known == record().filters.end() && limit >= 0 &&
-                  static_cast<int64_t>(record().filters.size()) >= limit);
-  // The record is one message.
-  if ((qos > 0 || record().expiry_s != 0) && context.options->max_payload_bytes > 0) {
-    if (record_bytes == 0) record_bytes = record().EstimatedBytes();
-    const size_t more = 5 * key.size() + (qos > 0 ? kConsumerBytes : 80);
-    is_full |= record_bytes + more > static_cast<size_t>(context.options->max_payload_bytes);
-    if (!is_full) record_bytes += more;
-  }
+  const bool is_full = context.outbox.interconnect().memory().is_short() ||
+                       (known == record().filters.end() && limit >= 0 &&
+                        static_cast<int64_t>(record().filters.size()) >= limit) ||
+                       !FitsInRecord(key, qos);
   if (is_full) client.Log(base::LogLevel::kError, "maximum subscriptions exceeded");
   return is_full ? Reason::kQuotaExceeded : Reason::kSuccess;
 }
@@ -101,7 +118,6 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
   request_ = std::make_unique<Request>(
       Request{subscribes ? PacketType::kSuback : PacketType::kUnsuback, request.packet_id});
   bool saves = false;
-  size_t record_bytes = 0;
   for (const mqtt::Subscribe::Entry& entry : request.entries) {
     ++context.operation_steps;
     Item& item = request_->items.emplace_back();
@@ -117,7 +133,7 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
     const auto known = record().filters.find(item.key);
     if (known != record().filters.end()) item.before = known->second;
     if (subscribes) {
-      saves |= Subscribe(entry, item, record_bytes);
+      saves |= Subscribe(entry, item);
     } else if (item.before) {
       saves |= SetFilter(item.key, std::nullopt);
       ApplyToIndex(item);
@@ -125,7 +141,11 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
       item.reason = Reason::kNoSubscriptionExisted;
     }
   }
-  if (saves || feeds_.has_unsaved()) {
+  if (feeds_.awaits_sequence()) {
+    // After a crash, a message must not be repeated with another QoS than it was sent with.
+    sender_.Hold(true);
+    mqtt_.session().MarkChanged();
+  } else if (saves || feeds_.has_unsaved()) {
     mqtt_.session().Save();
   } else {
     request_->step = Request::Step::kCreating;
@@ -135,8 +155,7 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
 }
 
 // Returns whether the record has to be saved.
-bool MqttSubscriber::Subscribe(const mqtt::Subscribe::Entry& entry, Item& item,
-                               size_t& record_bytes) {
+bool MqttSubscriber::Subscribe(const mqtt::Subscribe::Entry& entry, Item& item) {
   using Retained = mqtt::Subscribe::Retained;
   const bool is_shared = !mqtt::SplitFilter(item.key).group.empty();
   mqtt::FilterOptions options = entry.options;
@@ -144,16 +163,18 @@ bool MqttSubscriber::Subscribe(const mqtt::Subscribe::Entry& entry, Item& item,
   if (is_shared || mqtt_.client().context().options->mqtt.downgrade_qos2_subscribe)
     options.qos = std::min<uint8_t>(options.qos, 1);
   if (mqtt_.is_bridge() && !is_shared) options.no_local = options.retain_as_published = true;
-  item.reason = Admit(item.key, options.qos, record_bytes);
+  item.reason = Admit(item.key, options.qos);
   if (IsFailure(item.reason)) return false;
   item.reason = static_cast<Reason>(options.qos);
   item.wants_retained = !is_shared && (entry.retained == Retained::kAlways ||
                                        (entry.retained == Retained::kIfNew && !item.before));
   has_no_local_ |= options.no_local;
   if (item.before == options) return false;
+  const bool gets_consumer = item.before && options.qos > 0 && !is_shared && !feeds_.Has(item.key);
   const bool saves = SetFilter(item.key, options);
   // With QoS the subscription leaves stored messages to the consumer, which has to exist first.
-  if (options.qos == 0 && item.before) ApplyToIndex(item);
+  if (gets_consumer) feeds_.ForwardLiveCopies(item.key);
+  if (gets_consumer || (options.qos == 0 && item.before)) ApplyToIndex(item);
   return saves;
 }
 
@@ -166,7 +187,9 @@ bool MqttSubscriber::SetFilter(const std::string& key, std::optional<mqtt::Filte
     retained_.Remove(key);
     retained_.Continue();
   }
-  return feeds_.Update(key) || record().expiry_s != 0 || (options && options->qos > 0);
+  const bool saves = feeds_.Update(key) || record().expiry_s != 0 || (options && options->qos > 0);
+  if (saves) record().changed.insert(key);
+  return saves;
 }
 
 void MqttSubscriber::Listen(const std::string& key, const mqtt::FilterOptions& options,
@@ -189,21 +212,43 @@ void MqttSubscriber::Listen(const std::string& key, const mqtt::FilterOptions& o
 
 // The new subscription comes first, so that other servers see no gap in the interest.
 void MqttSubscriber::ApplyToIndex(const Item& item) {
-  const auto now = record().filters.find(item.key);
-  const bool exists = now != record().filters.end();
-  if (exists) Listen(item.key, now->second, true);
-  if (item.before && (!exists || now->second != *item.before))
-    Listen(item.key, *item.before, false);
+  std::optional<mqtt::FilterOptions> now;
+  if (const auto filter = record().filters.find(item.key); filter != record().filters.end()) {
+    now = filter->second;
+    if (now->qos == 0 && feeds_.Has(item.key)) now->qos = 1;
+    Listen(item.key, *now, true);
+  }
+  if (!item.before) return;
+  for (const uint8_t qos : {item.before->qos, std::max<uint8_t>(item.before->qos, 1)}) {
+    mqtt::FilterOptions before = *item.before;
+    before.qos = qos;
+    if (before != now) Listen(item.key, before, false);
+  }
+}
+
+MqttSubscriber::Item MqttSubscriber::ItemFor(const std::string& key) const {
+  const auto filter = record().filters.find(key);
+  if (filter == record().filters.end()) return {.key = key};
+  return {.key = key, .before = filter->second};
+}
+
+void MqttSubscriber::OnFeedDrained(const std::string& key) {
+  feeds_.Remove(key);
+  ApplyToIndex(ItemFor(key));
+  mqtt_.session().Save();
 }
 
 void MqttSubscriber::Revert(Item& item, Reason reason) {
+  const Item failed = ItemFor(item.key);
   SetFilter(item.key, item.before);
+  ApplyToIndex(failed);
   item.reason = reason;
   mqtt_.session().MarkChanged();
 }
 
 void MqttSubscriber::OnSaved(Reason reason) {
-  const bool waits = request_ != nullptr && request_->step == Request::Step::kSaving;
+  const bool waits =
+      request_ != nullptr && request_->step == Request::Step::kSaving && !feeds_.awaits_sequence();
   if (waits) request_->step = Request::Step::kCreating;
   if (!IsFailure(reason)) return feeds_.Start();
   if (!waits && reason == Reason::kQuotaExceeded && feeds_.has_unsaved_filters())
@@ -231,7 +276,7 @@ void MqttSubscriber::OnFeedFailed(const std::string& key, const mqtt::ApiReply& 
   if (request_ != nullptr && request_->step == Request::Step::kCreating) {
     for (auto item = request_->items.rbegin(); item != request_->items.rend(); ++item) {
       if (IsFailure(item->reason) || feeds_.IsReady(item->key) ||
-          (!key.empty() && item->key != key))
+          (!key.empty() && !reply.is_temporary && item->key != key))
         continue;
       const Reason reason = reply.is_temporary ? Reason::kUnspecified : Reason::kQuotaExceeded;
       // A consumer that the session had before is kept, and tried again.
@@ -252,7 +297,8 @@ void MqttSubscriber::Continue() {
   if (request_ == nullptr || request_->step == Request::Step::kSaving) return;
   if (request_->answer == PacketType::kUnsuback) return Finish();
   if (request_->step == Request::Step::kCreating) {
-    for (const Item& item : request_->items) {
+    for (; request_->ready < request_->items.size(); ++request_->ready) {
+      const Item& item = request_->items[request_->ready];
       if (!IsFailure(item.reason) && !feeds_.IsReady(item.key)) return;
     }
     request_->step = Request::Step::kReading;
@@ -283,10 +329,15 @@ void MqttSubscriber::DropForbidden() {
   for (const auto& [key, options] : record().filters) {
     if (!MaySubscribe(key)) forbidden.push_back({.key = key, .before = options});
   }
+  for (const auto& [name, consumer] : record().consumers) {
+    const std::string key = mqtt::FilterKeyOf(name);
+    if (!record().filters.contains(key) && !MaySubscribe(key)) forbidden.push_back({.key = key});
+  }
   bool saves = false;
   for (const Item& item : forbidden) {
     mqtt_.client().Log(base::LogLevel::kInfo,
                        "Removed sub " + base::GoQuote(item.key) + " - not authorized");
+    saves |= feeds_.Remove(item.key);
     saves |= SetFilter(item.key, std::nullopt);
     ApplyToIndex(item);
     if (request_ == nullptr || request_->answer != PacketType::kSuback) continue;

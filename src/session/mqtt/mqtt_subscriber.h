@@ -58,14 +58,19 @@ class MqttSubscriber final : private SessionFeeds::Host {
     uint16_t packet_id;
     Step step = Step::kSaving;
     std::vector<Item> items = {};
+    size_t ready = 0;           // so many of the first items wait for no consumer
+    bool has_measured = false;  // the size of the record
   };
 
   mqtt::SessionRecord& record() const;
   bool MaySubscribe(std::string_view key) const;
-  mqtt::Reason Admit(const std::string& key, uint8_t qos, size_t& record_bytes) const;
-  bool Subscribe(const mqtt::Subscribe::Entry& entry, Item& item, size_t& record_bytes);
+  mqtt::Reason Admit(const std::string& key, uint8_t qos);
+  bool FitsInRecord(std::string_view key, uint8_t qos);
+  bool Subscribe(const mqtt::Subscribe::Entry& entry, Item& item);
   bool SetFilter(const std::string& key, std::optional<mqtt::FilterOptions> options);
   void Listen(const std::string& key, const mqtt::FilterOptions& options, bool listens);
+  /// With the filter as it is now in `before`.
+  Item ItemFor(const std::string& key) const;
   void ApplyToIndex(const Item& item);
   void Revert(Item& item, mqtt::Reason reason);
   void Continue();
@@ -73,6 +78,7 @@ class MqttSubscriber final : private SessionFeeds::Host {
 
   void OnFeedsProgress() override { Continue(); }
   void OnFeedFailed(const std::string& key, const mqtt::ApiReply& reply) override;
+  void OnFeedDrained(const std::string& key) override;
 
   MqttClient& mqtt_;
   MqttSender& sender_;
@@ -80,6 +86,7 @@ class MqttSubscriber final : private SessionFeeds::Host {
   RetainedReader retained_;
   std::unique_ptr<Request> request_;
   bool has_no_local_ = false;
+  size_t record_bytes_ = 0;  // an upper bound; 0: it is not known
   base::Timer timer_ = base::Timer::Bind<&MqttSubscriber::Finish>(this);
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "auth/nkey.h"
+#include "json/reader.h"
 #include "mqtt/packet_ids.h"
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
@@ -16,6 +17,27 @@
 #include "session/mqtt/mqtt_session.h"
 
 namespace martlet::session {
+namespace {
+
+// From the answer to STREAM.INFO; 0 if it is none.
+uint64_t LastSequenceOfStream(std::string_view body) {
+  int64_t last = 0;
+  json::ReadObject(body, [&](std::string_view outer, const json::Value& state) {
+    if (outer != "state") return;
+    json::ReadObject(state.text, [&](std::string_view name, const json::Value& value) {
+      if (name == "last_seq") last = value.AsInt().value_or(0);
+    }).IgnoreError();
+  }).IgnoreError();
+  return static_cast<uint64_t>(std::max<int64_t>(last, 0));
+}
+
+mqtt::FilterOptions OptionsOfFilter(const mqtt::SessionRecord& record, std::string_view key) {
+  const auto filter = record.filters.find(key);
+  return filter == record.filters.end() ? mqtt::FilterOptions{.qos = mqtt::kUnsubscribed}
+                                        : filter->second;
+}
+
+}  // namespace
 
 std::string SharedConsumerName(std::string_view key) { return "share_" + auth::ShortHash(key); }
 
@@ -30,87 +52,192 @@ mqtt::SessionRecord& SessionFeeds::record() const { return mqtt_.session().recor
 
 bool SessionFeeds::Restore() {
   mqtt::SessionRecord& own = record();
+  if (!own.sent) {
+    own.sent.emplace();
+    for (const auto& [key, consumer] : own.consumers)
+      own.sent->emplace(consumer.name, mqtt::kUnknownSequence);
+  }
   if (own.releases) AddFeed({}, *own.releases, false);
   bool is_changed = false;
   for (auto one = own.consumers.begin(); one != own.consumers.end();) {
     const std::string key = mqtt::FilterKeyOf(one->first);
-    const auto filter = own.filters.find(key);
+    const bool is_repeated = Find(one->second.name) != nullptr;
     // nats-server takes a shared filter for an ordinary one.
-    if (filter != own.filters.end() && filter->second.qos > 0 &&
-        mqtt::SplitFilter(key).group.empty()) {
+    if ((own.filters.contains(key) || !one->second.history.empty()) && !is_repeated &&
+        subject::IsValidFilter(key) && !key.starts_with("$share.")) {
       AddFeed(key, (one++)->second, false);
+      ConsumerFeed& feed = *unsaved_.back();
+      feed.SetOptions(OptionsOfFilter(own, key));
+      if (feed.has_qos2() && !feed.reserves_ids()) range_owners_.emplace(feed.id_range(), &feed);
       continue;
     }
-    own.obsolete.push_back(one->second.name);
+    if (!is_repeated) own.obsolete.push_back(one->second.name);
+    own.changed.insert(key);
     one = own.consumers.erase(one);
     is_changed = true;
   }
+  std::erase_if(*own.sent, [this](const auto& entry) { return Find(entry.first) == nullptr; });
   for (const auto& [key, options] : own.filters) {
     if (options.qos > 0) is_changed |= Update(key);
   }
   return is_changed;
 }
 
-void SessionFeeds::AddFeed(const std::string& key, const mqtt::StoredConsumer& consumer,
-                           bool is_new) {
-  auto feed = std::make_unique<ConsumerFeed>(*this, key, consumer, is_new);
-  unstarted_.push_back(feed.get());
-  feeds_.emplace(key, std::move(feed));
+void SessionFeeds::AwaitRepeats() {
+  repeating_ = static_cast<size_t>(
+      std::ranges::count_if(feeds_, [](const auto& entry) { return entry.second->may_repeat(); }));
+  if (repeating_ > 0) sender_.AwaitRepeats();
+}
+
+void SessionFeeds::OnRepeated() {
+  if (repeating_ > 0 && --repeating_ == 0) sender_.OnRepeated();
+}
+
+void SessionFeeds::AddFeed(const std::string& key, mqtt::StoredConsumer& consumer, bool is_new) {
+  uint64_t& sent = (*record().sent)[consumer.name];
+  if (key.empty()) sent = 0;
+  AddFeed(std::make_unique<ConsumerFeed>(*this, key, consumer, sent, is_new));
+}
+
+void SessionFeeds::AddFeed(std::unique_ptr<ConsumerFeed> feed) {
+  ConsumerFeed* const added = unsaved_.emplace_back(feed.get());
+  by_name_.emplace(added->name(), added);
+  feeds_.emplace(added->key(), std::move(feed));
 }
 
 bool SessionFeeds::Update(const std::string& key) {
+  mqtt::FilterOptions options = OptionsOfFilter(record(), key);
+  const bool is_removed = options.qos == mqtt::kUnsubscribed;
+  const bool drains = is_removed || options.qos == 0;
+  if (drains && !MustDrain(key, options.qos)) return Remove(key);
+  const bool is_changed = drains || AddConsumers(key, options.qos);
+  for (auto [one, end] = feeds_.equal_range(key); one != end; ++one) {
+    if (is_removed) options.no_local = one->second->options().no_local;
+    SetOptions(*one->second, options);
+  }
+  if (is_changed) record().changed.insert(key);
+  if (is_removed) sender_.Flush();
+  return is_changed;
+}
+
+// Stored messages outlast a change to QoS 0. After an UNSUBSCRIBE only those that were sent do.
+bool SessionFeeds::MustDrain(const std::string& key, uint8_t qos) const {
+  const auto [first, end] = feeds_.equal_range(key);
+  return std::any_of(first, end, [&](const auto& entry) {
+    const ConsumerFeed& feed = *entry.second;
+    if (feed.stored() == nullptr || feed.is_new()) return false;
+    return qos == 0 || (mqtt_.session().is_durable() &&
+                        (feed.is_behind() || !sender_.Unreceived(feed).empty()));
+  });
+}
+
+// Returns whether the record has changed.
+bool SessionFeeds::AddConsumers(const std::string& key, uint8_t qos) {
   mqtt::SessionRecord& own = record();
-  const auto filter = own.filters.find(key);
-  if (filter == own.filters.end() || filter->second.qos == 0) return RemoveAll(key);
-  bool is_changed = false;
-  if (filter->second.qos == 2 && mqtt_.session().is_durable() && !own.releases) {
+  const bool needs_releases = qos == 2 && mqtt_.session().is_durable() && !own.releases;
+  if (needs_releases) {
     // A name of its own, because that of the session before may still be deleted.
     const std::string name = std::string(mqtt::kReleaseConsumerPrefix) + NewConsumerName();
     const std::string subject = "$MQTT.deliver.pubrel." + mqtt_.hash();
     own.releases = {name, subject, MakeConfig(name, subject, {})};
     AddFeed({}, *own.releases, true);
-    is_changed = true;
   }
-  if (!feeds_.contains(key) && !mqtt::SplitFilter(key).group.empty()) {
-    AddFeed(key, {.name = SharedConsumerName(key), .deliver_subject = {}, .config = {}}, false);
-  } else if (!feeds_.contains(key)) {
-    const std::string name = NewConsumerName();
-    const std::string subject = "$MQTT.sub." + auth::NewNuid();
-    AddFeed(key, own.consumers[key] = {name, subject, MakeConfig(name, subject, key)}, true);
-    is_changed = true;
+  if (Has(key)) return needs_releases;
+  if (!mqtt::SplitFilter(key).group.empty()) {
+    AddFeed(std::make_unique<ConsumerFeed>(*this, key, SharedConsumerName(key)));
+    return needs_releases;
   }
-  for (auto [one, end] = feeds_.equal_range(key); one != end; ++one)
-    one->second->set_options(filter->second);
-  return is_changed;
+  const std::string name = NewConsumerName();
+  const std::string subject = "$MQTT.sub." + auth::NewNuid();
+  AddFeed(key, own.consumers[key] = {name, subject, MakeConfig(name, subject, key)}, true);
+  return true;
 }
 
-bool SessionFeeds::RemoveAll(const std::string& key) {
-  if (!feeds_.contains(key)) return false;
+void SessionFeeds::SetOptions(ConsumerFeed& feed, const mqtt::FilterOptions& options) {
+  if (options.qos == 2 && !feed.has_qos2() && feed.stored() != nullptr &&
+      mqtt_.session().is_durable()) {
+    const ConsumerFeed* const owner = range_owners_.emplace(feed.id_range(), &feed).first->second;
+    feed.stored()->reserves_ids = owner != &feed;
+  }
+  feed.SetOptions(options);
+}
+
+bool SessionFeeds::Remove(const std::string& key) {
+  if (!Has(key)) return false;
+  mqtt::SessionRecord& own = record();
   for (auto [one, end] = feeds_.equal_range(key); one != end; one = feeds_.erase(one)) {
     ConsumerFeed* const feed = one->second.get();
     sender_.Forget(*feed);
-    const auto place = std::ranges::find(unstarted_, feed);
-    if (place < unstarted_.begin() + static_cast<ptrdiff_t>(startable_)) --startable_;
-    if (place != unstarted_.end()) unstarted_.erase(place);
+    std::erase(unsaved_, feed);
+    std::erase(unstarted_, feed);
+    std::erase(starting_, feed);
     std::erase(awaiting_room_, feed);
+    awaiting_sequence_.erase(feed);
+    std::erase_if(range_owners_, [&](const auto& entry) { return entry.second == feed; });
+    if (feed->stored() != nullptr) {
+      if (feed->may_repeat()) OnRepeated();
+      own.sent->erase(feed->name());
+    }
+    if (Find(feed->name()) == feed) by_name_.erase(feed->name());
   }
-  mqtt::SessionRecord& own = record();
   if (!mqtt::SplitFilter(key).group.empty()) own.LeaveShared(key);
   const std::string parent = std::string(mqtt::SplitFilter(key).parent).append(mqtt::kParentSuffix);
   for (const std::string* name : {&key, &parent}) {
     if (const auto consumer = own.consumers.extract(*name))
       own.obsolete.push_back(consumer.mapped().name);
   }
-  sender_.OnSettled();
+  own.changed.insert(key);
+  sender_.DeleteReleases();
   sender_.Flush();
   return true;
+}
+
+bool SessionFeeds::Restart(std::string_view name) {
+  ConsumerFeed* const feed = Find(name);
+  if (feed == nullptr || !feed->exists()) return false;
+  feed->Stop();
+  unsaved_.push_back(feed);
+  return true;
+}
+
+void SessionFeeds::OnDrained(const ConsumerFeed& feed) {
+  const auto [first, end] = feeds_.equal_range(feed.key());
+  if (std::all_of(first, end, [](const auto& entry) { return entry.second->is_drained(); }))
+    host_.OnFeedDrained(std::string(feed.key()));
+}
+
+void SessionFeeds::MarkChanged(const std::string& key) {
+  record().changed.insert(key);
+  mqtt_.session().MarkChanged();
+}
+
+// The delay lets one request serve all filters of a packet.
+void SessionFeeds::AskLastSequence(ConsumerFeed& feed, uint64_t delay_ms) {
+  awaiting_sequence_.insert(&feed);
+  account().api().Send(
+      sequence_call_,
+      {.subject = account().ApiSubject("STREAM.INFO", mqtt::kMessageStream), .delay_ms = delay_ms},
+      [this](const mqtt::ApiReply& reply) { OnLastSequence(reply); });
+}
+
+// Without an answer, the change applies to all that a feed has not got yet.
+void SessionFeeds::OnLastSequence(const mqtt::ApiReply& reply) {
+  const uint64_t last = LastSequenceOfStream(reply.body);
+  for (ConsumerFeed* const feed : std::exchange(awaiting_sequence_, {})) {
+    feed->OnLastSequence(last);
+    MarkChanged(feed->key());
+  }
+  mqtt_.session().Save();
+  host_.OnFeedsProgress();
 }
 
 // Its name decides its range of packet identifiers, so one is drawn until that is free.
 std::string SessionFeeds::NewConsumerName() const {
   std::bitset<mqtt::kConsumerRanges> used;
-  for (const auto& [key, feed] : feeds_) {
-    if (feed->qos() == 2) used.set(feed->id_range());
+  for (const auto& [range, feed] : range_owners_) used.set(range);
+  // The others may be raised to QoS 2 later.
+  if (feeds_.size() < mqtt::kConsumerRanges) {
+    for (const auto& [key, feed] : feeds_) used.set(feed->id_range());
   }
   for (;;) {
     std::string name = mqtt_.hash() + "_" + auth::NewNuid();
@@ -140,15 +267,7 @@ std::string SessionFeeds::MakeConfig(std::string_view name, std::string_view del
 }
 
 std::string SessionFeeds::ConfigOf(const ConsumerFeed& feed) const {
-  const mqtt::SessionRecord& own = record();
-  if (feed.has_releases()) return own.releases->config;
-  const auto found = own.consumers.find(feed.key());
-  if (found != own.consumers.end() && found->second.name == feed.name())
-    return found->second.config;
-  for (const auto& [key, consumer] : own.consumers) {
-    if (consumer.name == feed.name()) return consumer.config;
-  }
-  return MakeConfig(feed.name(), {}, feed.key());
+  return feed.stored() != nullptr ? feed.stored()->config : MakeConfig(feed.name(), {}, feed.key());
 }
 
 std::string SessionFeeds::PullSubject(const ConsumerFeed& feed) const {
@@ -156,46 +275,57 @@ std::string SessionFeeds::PullSubject(const ConsumerFeed& feed) const {
 }
 
 void SessionFeeds::Start() {
-  startable_ = unstarted_.size();
+  for (ConsumerFeed* const feed : std::exchange(unsaved_, {})) {
+    if (feed->has_releases()) {
+      feed->Start();
+    } else {
+      unstarted_.insert(feed->may_repeat() ? unstarted_.begin() : unstarted_.end(), feed);
+    }
+  }
   OnProgress();
 }
 
-// A message must not be sent again before its release is known.
-void SessionFeeds::OnProgress() {
+void SessionFeeds::StartMore() {
+  // The requests of other clients must not wait behind thousands.
+  constexpr size_t kStartingMax = 64;
+  // A message must not be sent again before its release is known.
   const auto releases = feeds_.find(std::string_view());
-  const auto end = unstarted_.begin() + static_cast<ptrdiff_t>(startable_);
-  if (releases == feeds_.end() || releases->second->is_caught_up()) {
-    std::for_each(unstarted_.begin(), end, [](ConsumerFeed* feed) { feed->Start(); });
-    unstarted_.erase(unstarted_.begin(), end);
-    startable_ = 0;
-  } else if (std::find(unstarted_.begin(), end, releases->second.get()) != end) {
-    releases->second->Start();
+  if (releases != feeds_.end() && !releases->second->is_caught_up()) return;
+  for (; !unstarted_.empty() && starting_.size() < kStartingMax; unstarted_.pop_front()) {
+    if (unstarted_.front()->Start()) starting_.push_back(unstarted_.front());
   }
+}
+
+void SessionFeeds::OnProgress(const ConsumerFeed* started) {
+  std::erase(starting_, started);
+  StartMore();
   host_.OnFeedsProgress();
 }
 
 void SessionFeeds::OnFailed(const ConsumerFeed& feed, const mqtt::ApiReply& reply) {
+  std::erase(starting_, &feed);
   host_.OnFeedFailed(std::string(feed.key()), reply);
+  StartMore();
 }
 
 bool SessionFeeds::has_unsaved_filters() const {
-  return std::any_of(unstarted_.begin() + static_cast<ptrdiff_t>(startable_), unstarted_.end(),
-                     [](const ConsumerFeed* feed) { return !feed->has_releases(); });
+  return std::ranges::any_of(unsaved_,
+                             [](const ConsumerFeed* feed) { return !feed->has_releases(); });
 }
 
 bool SessionFeeds::IsReady(std::string_view key) const {
-  const auto exist = [this](std::string_view its_key) {
+  const auto are_ready = [this](std::string_view its_key) {
     const auto [first, end] = feeds_.equal_range(its_key);
-    return std::all_of(first, end, [](const auto& entry) { return entry.second->exists(); });
+    return std::all_of(first, end, [this](const auto& entry) {
+      return entry.second->exists() && !awaiting_sequence_.contains(entry.second.get());
+    });
   };
-  return !feeds_.contains(key) || (exist(key) && exist({}));
+  return !Has(key) || (are_ready(key) && are_ready({}));
 }
 
 ConsumerFeed* SessionFeeds::Find(std::string_view name) const {
-  for (const auto& [key, feed] : feeds_) {
-    if (feed->name() == name) return feed.get();
-  }
-  return nullptr;
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
 void SessionFeeds::AwaitRoom(ConsumerFeed& feed) {
@@ -225,6 +355,7 @@ void SessionFeeds::Import(handover::Reader& in) {
 }
 
 void SessionFeeds::OnTakenOver() {
+  AwaitRepeats();
   for (const auto& [key, feed] : feeds_) feed->OnTakenOver();
 }
 

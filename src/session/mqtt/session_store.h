@@ -2,12 +2,16 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "handover/fields.h"
+#include "mqtt/session_log.h"
 #include "mqtt/session_record.h"
 #include "session/mqtt/api_client.h"
+#include "session/mqtt/session_log_reader.h"
 
 namespace martlet::session {
 
@@ -18,7 +22,8 @@ namespace martlet::session {
 ///     ^                                                           │
 ///     └──────────────────── somebody else has saved ──────────────┘
 ///
-/// A clean session is not saved until it has a will or a consumer.
+/// A clean session is not saved until it has a will or a consumer. The changes of a large one go to
+/// its log, on the same condition.
 ///
 /// Thread: its shard's.
 class SessionStore {
@@ -28,7 +33,8 @@ class SessionStore {
     kNoJetStream,  // in this account
     kNoAnswer,     // Continue() tries again
     kFull,         // the stream has refused the record; the same
-    kRefused,      // it is too large, or another client id has the same hash
+    kRefused,      // it is too large
+    kCollision,    // another client id has the same hash
     kLost,         // another connection has the session now
   };
 
@@ -73,7 +79,7 @@ class SessionStore {
   /// Whether the stream has, or may have, a record of this connection.
   bool has_written() const { return has_written_; }
   bool is_abandoned() const { return is_abandoned_; }
-  bool is_busy() const { return call_ != nullptr || deletion_ != nullptr; }
+  bool is_busy() const { return call_ != nullptr || reader_ != nullptr || !deletions_.empty(); }
   /// Whether a save with this sequence has replaced what this connection relies on.
   bool IsReplacedBy(uint64_t sequence, bool needs_own_record) const {
     return is_loaded_ && sequence > sequence_ &&
@@ -85,9 +91,14 @@ class SessionStore {
 
  private:
   void OnLoaded(const mqtt::ApiReply& reply);
+  void ReadLog(mqtt::SessionRecord before, uint64_t sequence);
   void TakeOver(std::optional<mqtt::SessionRecord> before);
+  void Write(uint64_t delay_ms);
+  void DropPlan();
+  void OnSnapshotDue();
   void OnWritten(const mqtt::ApiReply& reply);
   void DeleteObsolete();
+  void OnDeleted(const std::string& name, const mqtt::ApiReply& reply);
   void Fail(const mqtt::ApiReply& reply, Outcome lasting = Outcome::kRefused);
 
   MqttAccount& account_;
@@ -102,14 +113,21 @@ class SessionStore {
   bool is_claimed_ = false;  // the record in the stream was this connection's
   bool has_written_ = false;
   bool is_changed_;
-  bool is_writing_ = false;
+  bool has_log_entries_ = false;  // in the stream, perhaps of an earlier log
   bool is_settled_ = false;
   bool is_abandoned_ = false;
   bool needs_purge_ = false;
   unsigned conflicts_ = 0;
   size_t deletable_ = 0;  // so many of the first obsolete consumers are obsolete in the stream, too
   size_t obsolete_written_ = 0;
-  ApiClient::Pending call_, deletion_;
+  mqtt::SessionLog log_;
+  mqtt::SessionLog::Plan plan_;  // without writes: no save is under way
+  size_t next_write_ = 0;
+  uint64_t first_written_ = 0;  // the sequence of its first write
+  std::unique_ptr<SessionLogReader> reader_;
+  ApiClient::Pending call_;
+  std::map<std::string, ApiClient::Pending> deletions_;  // of consumers; "": of earlier logs
+  base::Timer snapshot_timer_ = base::Timer::Bind<&SessionStore::OnSnapshotDue>(this);
 };
 
 /// The publish that saves a record, unless the last one is no longer that of `sequence`.

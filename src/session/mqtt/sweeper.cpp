@@ -52,7 +52,6 @@ class Sweeper::Job final : private StoreQueue::Host {
     has_expired_ = record_->has_ended && !had_ended && record_->expiry_s != 0;
     if (plan_.will && sweeper_.HasReturned(hash_)) return Fail();
     if (!plan_.will) presence_.Close();
-    if (plan_.cleans) consumers_ = record_->ConsumerNames();
     if (!plan_.saves) return Purge({});
     ApiRequest save = SaveRequest(account_, hash_, *record_, sequence_);
     // A nats-server keeps sessions in memory until it hears of another save.
@@ -79,8 +78,19 @@ class Sweeper::Job final : private StoreQueue::Host {
 
   void Purge(const mqtt::ApiReply& /*reply*/) {
     presence_.Close();
-    if (!plan_.cleans || !record_->may_hold_messages) return DeleteNext({});
-    Send(PurgeHeldRequest(account_, record_->client_id, hash_), &Job::DeleteNext);
+    if (!plan_.cleans) return Finish();
+    if (record_->log.empty()) return Clean(*record_);
+    reader_.emplace(account_, hash_, *record_,
+                    [this](const mqtt::ApiReply& reply, const SessionLogReader::Result& read) {
+                      reply.ok() ? Clean(read.record) : Fail();
+                    });
+  }
+
+  void Clean(const mqtt::SessionRecord& whole) {
+    consumers_ = whole.ConsumerNames();
+    purges_log_ = !whole.log.empty();
+    if (!whole.may_hold_messages) return DeleteNext({});
+    Send(PurgeHeldRequest(account_, whole.client_id, hash_), &Job::DeleteNext);
   }
 
   void DeleteNext(const mqtt::ApiReply& reply) {
@@ -90,6 +100,8 @@ class Sweeper::Job final : private StoreQueue::Host {
       return consumers_.pop_back();
     }
     if (!plan_.removes) return Finish();
+    if (std::exchange(purges_log_, false))
+      return Send(PurgeLogsRequest(account_, hash_, sequence_), &Job::DeleteNext);
     // By its sequence, so a newer record stays.
     Send({.subject = account_.ApiSubject("STREAM.MSG.DELETE", mqtt::kSessionStream),
           .body = mqtt::DeleteMessageBody(sequence_)},
@@ -134,6 +146,8 @@ class Sweeper::Job final : private StoreQueue::Host {
   std::optional<mqtt::SessionRecord> record_;
   mqtt::SweepPlan plan_;
   bool has_expired_ = false;
+  bool purges_log_ = false;
+  std::optional<SessionLogReader> reader_;
   std::vector<std::string> consumers_;
   MqttBus::Inbox presence_;
   StoreQueue writes_{account_, this};
