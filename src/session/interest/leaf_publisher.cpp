@@ -9,6 +9,7 @@
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
 #include "session/gateway/gateway_context.h"
+#include "session/mqtt/link_copies.h"
 #include "session/routed_message.h"
 #include "session/system/link_requests.h"
 #include "session/trace/link_trace.h"
@@ -159,6 +160,10 @@ void LeafPublisher::PublishRuns(Message message, uint64_t steps, subject::MatchC
 void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo) {
   if (context_.delivery->leaves().HasCircled(run)) [[unlikely]]
     return;
+  if (context_.mqtt != nullptr && run.header_bytes > 0 &&
+      !PassLinkCopies(*context_.mqtt, run, *peer_.rules, LinkSource())) {
+    return;
+  }
   const auto serve = [&](const Message& part) {
     DeliverUntraced(part, context_.cache.MatchAgain(part.account, part.subject, memo));
   };
