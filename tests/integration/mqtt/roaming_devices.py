@@ -134,7 +134,7 @@ class Traffic:
                               for one, mark in zip(self.subscribers, marks, strict=True)), "progress")
 
     def finish(self, in_order=False):
-        """Checks that nothing is lost, and that nothing is repeated with QoS 2 or `in_order`."""
+        """Checks that nothing is lost or overtaken, and that nothing is repeated with QoS 2 or `in_order`."""
         for publisher in self.publishers:
             publisher.ends = True
         self.wait(lambda: not any(publisher.is_alive() for publisher in self.publishers), "all acks")
@@ -142,9 +142,10 @@ class Traffic:
         self.wait(lambda: all(len(set(one.taken)) == own.count for own, one in pairs), "all messages")
         for publisher, subscriber in pairs:
             taken, published = subscriber.taken, list(range(publisher.count))
-            if publisher.qos == 2 or in_order:
-                expect_delivery((taken if in_order else sorted(taken)) == published,
-                                f"{publisher.client_id}: {len(taken)} for {publisher.count} messages")
+            if publisher.qos == 1 and not in_order:
+                taken = list(dict.fromkeys(taken))
+            wrong = next((at for at, number in enumerate(taken) if at != number), 0)
+            expect_delivery(taken == published, f"{publisher.client_id}: {taken[wrong:wrong + 20]} from {wrong} on")
 
     def stop(self):
         for one in (*self.publishers, *self.subscribers):

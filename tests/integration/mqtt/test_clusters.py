@@ -4,9 +4,10 @@ import signal
 
 import pytest
 
-from harness import free_port, wait_for
+from account_user import User
+from harness import expect_delivery, free_port, wait_for
 from mqtt_stage import PERSISTENT
-from mqtt_wire import PUBREC, PUBREL, mqtt_port
+from mqtt_wire import PUBACK, PUBCOMP, PUBREC, PUBREL, mqtt_port
 from replicated import ROUTES_PER_PEER, Cluster, Member, accounts, working_routes
 from roaming_devices import Traffic
 from tcp_relay import Relay
@@ -18,8 +19,8 @@ APP = {"user": "app", "password": "app"}
 def cluster(server_command, backend):
     started = []
 
-    def start(mqtt="", **options):
-        top = accounts() + f"mqtt {{ listen: 127.0.0.1:-1\n{mqtt} }}\n"
+    def start(mqtt="", tenants=None, **options):
+        top = (tenants or accounts()) + f"mqtt {{ listen: 127.0.0.1:-1\n{mqtt} }}\n"
         command = [*server_command, "--io_backend", backend, "--shards", "2"]
         started.append(Cluster(command, [{}] * 3, top=top, **options))
         return started[-1]
@@ -145,6 +146,51 @@ def test_a_session_that_leaves_a_frozen_server_gets_its_messages_before_the_ack_
         assert new.message() == first._replace(dup=True)
     assert new.message(ack=False) == second._replace(dup=True)
     frozen.signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize("user", ["app", "other"])
+def test_no_message_overtakes_those_that_a_frozen_leader_has_swallowed(cluster, device, user):
+    """The user `other` publishes through an import."""
+    tenants = accounts('jetstream: enabled, exports: [{service: "t.*"}]').replace(
+        "OTHER {", 'OTHER { imports: [{service: {account: APP, subject: "t.*"}}],')
+    three = cluster("js_api_timeout: 12s", tenants)  # so that the election is over before anything is repeated
+    frozen, near, far = three.members
+    writers = {qos: device(near, f"w{qos}", user=user, password=user) for qos in (1, 2)}
+    holder = device(near, "holder", clean=False, user=user, password=user)
+    reader = device(far, "r", **APP)
+    reader.subscribe("t/+", 1)
+    three.lead_on("$MQTT_qos2in", far)
+    three.lead_on("$MQTT_msgs", frozen)
+    for n in range(9):
+        holder.expect_ack(PUBREC, holder.send_publish("t/held", b"%d" % n, 2))
+
+    def publish(numbers):
+        for n in numbers:
+            holder.send_ack(PUBREL, n + 1)
+            for qos, writer in writers.items():
+                writer.send_publish(f"t/{qos}", b"%d" % n, qos)
+
+    def acknowledged(numbers):
+        for n in numbers:
+            for one, kind in ((holder, PUBCOMP), (writers[1], PUBACK), (writers[2], PUBREC)):
+                one.expect_ack(kind, n + 1)
+
+    publish(range(3))
+    acknowledged(range(3))
+    frozen.signal(signal.SIGSTOP)
+    publish(range(3, 6))
+    probes = User(near, "app", **{"pass": "app"}).subscribe("stored")
+    wait_for(lambda: probes.publish("$MQTT.msgs.probe", reply="stored") or
+             any(b'"seq"' in answer.body for answer in probes.received()), "a new leader")
+    publish(range(6, 9))
+    acknowledged(range(3, 9))
+    first_arrivals = {}
+    while len(first_arrivals) < 27:
+        first_arrivals.setdefault(reader.message()[:2])
+    frozen.signal(signal.SIGCONT)
+    for topic in ("t/1", "t/2", "t/held"):
+        numbers = [int(payload) for own, payload in first_arrivals if own == topic]
+        expect_delivery(numbers == list(range(9)), f"{topic}: {numbers}")
 
 
 def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):

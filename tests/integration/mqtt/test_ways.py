@@ -1,0 +1,221 @@
+"""Each way that a message can take, with each QoS, as a publish, a retained message and a will."""
+import itertools
+import json
+import signal
+
+import pytest
+
+from account_user import User, accounts, wait_for_path
+from harness import expect_delivery, wait_for
+from mqtt_stage import metric
+from mqtt_wire import PUBCOMP, PUBREC, PUBREL
+
+SERVES, STREAMS = 'exports: [{service: "*.*"}]\n', 'exports: [{stream: "*.*"}]\n'
+
+
+def maps(source, target):
+    return f'mappings {{"{source}.*": "{target}.$1"}}\n'
+
+
+def asks(account, local, remote):
+    return f'imports: [{{service: {{account: {account}, subject: "{remote}.*"}}, to: "{local}.*"}}]\n'
+
+
+def reads(remote, local):
+    return f'imports: [{{stream: {{account: A, subject: "{remote}.*"}}, to: "{local}.*"}}]\n'
+
+
+# From t/+ in account A to the last account, under this first level.
+WAYS = {
+    "plain": ("t", {"A": ""}),
+    "mapping": ("u", {"A": maps("t", "u")}),
+    "stream": ("u", {"A": STREAMS, "B": reads("t", "u")}),
+    "mapping-stream": ("v", {"A": maps("t", "u") + STREAMS, "B": reads("u", "v")}),
+    "service": ("u", {"A": asks("B", "t", "u"), "B": SERVES}),
+    "service-mapping": ("v", {"A": asks("B", "t", "u"), "B": SERVES + maps("u", "v")}),
+    "chain": ("y", {"A": maps("t", "u") + asks("B", "u", "v"), "B": SERVES + maps("v", "w") + asks("C", "w", "x"),
+                    "C": SERVES + maps("x", "y")}),
+}
+
+
+def login(name):
+    return {"user": name.lower(), "password": "p"}
+
+
+def with_streams(blocks):
+    return accounts(**{name: "jetstream: enabled\n" + block for name, block in blocks.items()})
+
+
+@pytest.fixture
+def node(server, backend):
+    """A hub, or a leaf node whose account `linked` is joined to A on `hub`."""
+    def start(name, top, hub=None, linked="A", has_store=True):
+        link = (f'remotes: [{{account: {linked}, url: "nats://a:p@127.0.0.1:{hub.leaf_port}"}}]' if hub
+                else "listen: 127.0.0.1:-1")
+        store = f'jetstream {{store_dir: "{{dir}}/store", domain: {name}}}\n' if has_store else ""
+        base = (f"server_name: {name}\nhttp: 127.0.0.1:-1\nleafnodes {{{link}}}\n{store}"
+                f"mqtt {{listen: 127.0.0.1:-1, {'' if has_store else 'js_domain: hub'}}}\n")
+        one = server("--io_backend", backend, "--shards", "2", config=base + top)
+        one.base = base
+        if hub:
+            settle(one, hub, linked)
+        return one
+    return start
+
+
+def settle(near, far, account="A"):
+    """Until `near` knows what account A wants on `far`."""
+    with User(near, account.lower()) as publisher, User(far, "a").subscribe("probe") as subscriber:
+        wait_for_path(publisher, "probe", subscriber)
+
+
+def request(one, user, subject, body=None):
+    with User(one, user).subscribe("_INBOX.answer") as client:
+        client.publish(subject, json.dumps(body).encode() if body else b"", "_INBOX.answer")
+        return json.loads(client.next().body)
+
+
+def check_all_kinds(device, near, reader, level):
+    """Each message is followed by another with its QoS, so a second copy would show."""
+    for qos, clean in itertools.product((0, 1, 2), (True, False)):
+        name = f"{qos}{clean}"
+        writer = device(near, name, clean=clean, will=(f"t/will{name}", b"x", qos, True), **login("a"))
+        for kind in ("plain", "retained", "will"):
+            if kind == "will":
+                writer.close()
+            else:
+                assert writer.publish(f"t/{kind}{name}", qos=qos, retain=kind == "retained") == 0
+            message = reader.message()
+            expect_delivery(message[:3] == (f"{level}/{kind}{name}", b"x", qos), f"{message} for {kind}{name}")
+    assert metric(near, "store_failures") == 0
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("place", ["one server", "from a leaf", "from a leaf without a store", "to a leaf"])
+def test_a_message_arrives_once_with_its_qos(node, device, place, way):
+    level, blocks = WAYS[way]
+    top, plain, user = with_streams(blocks), with_streams({"A": ""}), login(list(blocks)[-1])
+    near = far = node("hub", plain if place == "to a leaf" else top)
+    if place == "to a leaf":
+        far = node("leaf", top, near)
+    elif place != "one server":
+        near = node("leaf", plain, far, has_store=place == "from a leaf")
+    device(far, "creates the streams", clean=False, **login("a"))
+    reader, absent = device(far, "r", **user), device(far, "absent", clean=False, **user)
+    reader.subscribe(f"{level}/+" if "without" in place else "+/+", 2)
+    absent.subscribe(f"{level}/+", 1)
+    absent.disconnect()
+    settle(near, far)
+    check_all_kinds(device, near, reader, level)
+
+    absent = device(far, "absent", clean=False, **user)
+    assert [absent.message().topic for _ in range(12)] == [
+        f"{level}/{kind}{qos}{clean}" for qos in (1, 2) for clean in (True, False)
+        for kind in ("plain", "retained", "will")]
+    # Retained messages stay in their account.
+    count = 12 if len(blocks) == 1 else 0
+    query = "$JS.API.STREAM.INFO.$MQTT_rmsgs", {"subjects_filter": f"$MQTT.rmsgs.{level}.*"}
+    wait_for(lambda: len(request(far, user["user"], *query)["state"].get("subjects", [])) == count, "retained ones")
+    reader = device(far, "late", **user)
+    reader.subscribe(f"{level}/#")
+    assert len({message.topic for message in (reader.message() for _ in range(count)) if message.retain}) == count
+
+
+@pytest.mark.parametrize("way", ["stream", "chain"])
+def test_the_account_of_the_link_needs_no_streams_on_the_hub(node, device, way):
+    level, blocks = WAYS[way]
+    hub = node("hub", with_streams(blocks))
+    leaf = node("leaf", with_streams({"A": ""}), hub)
+    reader = device(hub, "r", **login(list(blocks)[-1]))
+    reader.subscribe(f"{level}/+", 2)
+    settle(leaf, hub)
+    check_all_kinds(device, leaf, reader, level)
+
+
+@pytest.mark.parametrize("way", ["stream", "service-mapping"])
+def test_an_importer_has_its_sessions_only_behind_a_link(node, device, way):
+    level, blocks = WAYS[way]
+    hub = node("hub", with_streams({"A": ""}))
+    reader = device(hub, "r", **login("a"))
+    reader.subscribe(f"{level}/+", 2)
+    check_all_kinds(device, node("leaf", with_streams(blocks), hub, linked="B"), reader, level)
+
+
+@pytest.mark.parametrize("apart", ["accounts", "domains"])
+def test_one_client_id_in_two_places_loses_nothing_with_qos_2(node, device, apart):
+    if apart == "accounts":
+        hub = node("hub", with_streams({"A": SERVES, "B": asks("A", "t", "t"), "C": asks("A", "t", "t")}))
+        places = [(hub, "b"), (hub, "c")]
+    else:
+        hub = node("hub", with_streams({"A": ""}))
+        places = [(None, "a")] * 2
+    request(hub, "a", "$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": ["t.*"]})
+    reader = device(hub, "r", **login("a"))
+    reader.subscribe("t/+", 2)
+    for number, (one, user) in enumerate(places):
+        near = one or node(f"leaf{number}", with_streams({"A": ""}), hub)
+        device(near, "plc", clean=False, **login(user)).publish(f"t/{number}", qos=2)
+        assert reader.message().topic == f"t/{number}"
+    wait_for(lambda: request(hub, "a", "$JS.API.STREAM.INFO.S")["state"]["messages"] == 2, "both in the stream")
+
+
+@pytest.mark.parametrize("has_store", [False, True])
+@pytest.mark.parametrize("ending", [signal.SIGTERM, signal.SIGUSR2])
+def test_a_leaf_that_ends_keeps_its_link_for_the_wills(node, device, ending, has_store):
+    top = with_streams({"A": ""}) + "lame_duck_duration: 30s, lame_duck_grace_period: 1ms\n"
+    hub = node("hub", top)
+    watcher = device(hub, "watcher", **login("a"))
+    watcher.subscribe("gone/+", 1)
+    leaf = node("leaf", top, hub, has_store=has_store)
+    device(leaf, "creates the streams", clean=False, **login("a")).disconnect()
+    for qos in (0, 1, 2):
+        device(leaf, f"d{qos}", will=(f"gone/{qos}", b"", qos), **login("a"))
+    leaf.signal(ending)
+    assert {watcher.message().topic for _ in range(3)} == {"gone/0", "gone/1", "gone/2"}
+    leaf.wait()
+
+
+@pytest.mark.parametrize("by_reload", [False, True])
+def test_sessions_follow_a_mapping_of_the_api(node, device, by_reload):
+    hub = node("hub", with_streams({"A": ""}))
+    plain, mapped = (accounts(A=own, B="jetstream: enabled") for own in ("", 'mappings {"$JS.API.>": "$JS.hub.API.>"}'))
+    leaf = node("leaf", plain if by_reload else mapped, hub)
+    if by_reload:
+        assert all(device(leaf).connect("r", clean=False, **login("a")) for _ in range(4))
+        leaf.reload(leaf.base + mapped)
+    reader = device(leaf, "r", clean=False, **login("a"))
+    reader.subscribe("t/+", 2)
+    check_all_kinds(device, leaf, reader, "t")
+    assert device(hub, "r", clean=False, **login("a")).session_present
+
+
+def test_a_link_takes_what_servers_have_added_to_the_largest_message(node, device):
+    top = with_streams({"A": ""}) + "max_payload: 30000\n"
+    hub = node("hub", top)
+    leaf = node("leaf", top, hub, has_store=False)
+    payload = b"x" * (30000 - len("NATS/1.0\r\nNmqtt-Pub:2\r\nNmqtt-Retain:1\r\n\r\n"))
+    reader, writer = device(leaf, "r", **login("a")), device(leaf, "w", clean=False, **login("a"))
+    reader.subscribe("t", 2)
+    writer.expect_ack(PUBREC, writer.send_publish("t", payload, 2, retain=True))
+    writer = device(leaf, "w", clean=False, **login("a"))  # this one has to load the message
+    writer.send_ack(PUBREL, 1)
+    writer.expect_ack(PUBCOMP, 1)
+    assert reader.message().payload == payload
+    reader.subscribe("+")
+    assert reader.message()[1:4] == (payload, 0, True)
+    assert len(request(leaf, "a", "$JS.hub.API.STREAM.MSG.GET.$MQTT_rmsgs", {"seq": 1})["message"]["data"]) > 30000
+    assert "Leafnode connection closed" not in leaf.log()
+
+
+def test_sessions_with_a_stream_each_are_converted(node, device):
+    one = node("hub", with_streams({"A": ""}))
+    records = {"one": {"id": "one", "subs": {"t": 0}}, "two": {"id": "two", "subs": {"t": 0}}, "other": ["no record"]}
+    for name, record in records.items():
+        request(one, "a", f"$JS.API.STREAM.CREATE.$MQTT_sess_{name}", {"name": f"$MQTT_sess_{name}", "max_msgs": 1})
+        request(one, "a", f"$MQTT_sess_{name}", record)
+    for name in ("one", "two"):
+        own = device(one, name, clean=False, **login("a"))
+        own.publish("t")
+        assert own.session_present and own.message().topic == "t"
+    names = request(one, "a", "$JS.API.STREAM.NAMES")["streams"]
+    assert [name for name in names if name.startswith("$MQTT_sess_")] == ["$MQTT_sess_other"]
