@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import harness
+from fresh_seeds import fresh_seed  # on the path since harness
 
 SCENARIOS = ("one-to-one", "fan-out", "queue", "cross", "mixed-sizes", "churn")
 FULL_MESSAGES = 10_000_000
@@ -29,7 +30,7 @@ def add_arguments(parser):
     parser.add_argument("--payload", help="passed to every scenario but mixed-sizes")
     parser.add_argument("--steady-members",
                         help="of the queue group in churn; with fewer than shards, the last member of a shard leaves")
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=fresh_seed(1))
     parser.add_argument("--timeout", type=float, default=900, help="seconds per scenario")
 
 

@@ -11,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "leaf/remotes/remotes.h"
 #include "rounds.h"
 #include "sim/time_line.h"
@@ -225,7 +226,8 @@ class LeafWorld {
 
 TEST(LeafSimulation, EveryLeafEndsWithOneLinkAndALoopWithOne) {
   constexpr uint64_t kSeeds = kSanitized ? 10 : 200;
-  for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
+  for (const uint64_t seed : TestSeeds(kSeeds)) {
+    if (HasFailure()) break;
     SCOPED_TRACE("seed " + std::to_string(seed));
     LeafWorld world(seed);
     world.RunFaults();

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "sim/join.h"
 #include "sim/options.h"
@@ -25,11 +26,11 @@ void ExpectWell(const Options& options) {
 }
 
 TEST(Simulation, EveryClusterBecomesWhole) {
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) ExpectWell({.seed = seed, .trace = {}});
+  for (const uint64_t seed : TestSeeds(kSeeds)) ExpectWell({.seed = seed, .trace = {}});
 }
 
 TEST(Simulation, SoDoThoseWhoseMembersAreUpgraded) {
-  for (uint64_t seed = 1; seed <= kSeeds / 4; ++seed) {
+  for (const uint64_t seed : TestSeeds(kSeeds / 4)) {
     ExpectWell({.seed = seed, .upgrades = true, .trace = {}});
   }
 }

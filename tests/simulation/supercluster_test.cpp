@@ -3,13 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::sim {
 namespace {
 
 TEST(Superclusters, FormAndHeal) {
-  for (uint64_t seed = 1; seed <= (kSanitized ? 3 : 24); ++seed) {
+  for (const uint64_t seed : TestSeeds(kSanitized ? 3 : 24)) {
     const SuperclusterOptions options = {.seed = seed,
                                          .clusters = 3 + static_cast<int>(seed % 2),
                                          .servers = 1 + static_cast<int>(seed % 3)};

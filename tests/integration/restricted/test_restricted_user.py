@@ -10,6 +10,7 @@ import random
 import pytest
 
 from cluster import Configured, mesh, own_kind
+from fresh_seeds import seeds
 from harness import expect_delivery, wait_for
 from test_jetstream import Asker
 
@@ -116,7 +117,7 @@ def test_nothing_outside_its_permissions(server_command, full, style, remote):
         drain(guest)
 
         received = b""
-        for seed in range(rounds):
+        for seed in seeds(rounds):
             rng = random.Random(seed)
             guest.send(b"".join(attempt(rng, number) for number in range(100)))
             fetch(admin, "reader")

@@ -18,6 +18,7 @@ import pytest
 import random_tenancy
 import tenancy
 from deployments import Connection, Operator, Static, cluster_blocks
+from fresh_seeds import seeds
 from harness import wait_for
 from random_tenancy import API, ECHO, NAMES
 from replicated import ROUTES_PER_PEER, working_routes
@@ -36,7 +37,7 @@ ANSWER = "answer"
 
 def pytest_generate_tests(metafunc):
     option = metafunc.config.option
-    metafunc.parametrize("seed", [option.seed] if option.seed is not None else range(30 if option.full else 1))
+    metafunc.parametrize("seed", [option.seed] if option.seed is not None else seeds(30 if option.full else 1))
 
 
 def inbox(client):

@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from account_user import User, accounts, wait_for_path
+from fresh_seeds import seeds
 from harness import Client, free_port, wait_for
 from upgrades import real_program, script, upgrade
 
@@ -96,7 +97,7 @@ def play(server, seed, step):
     return seen
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(4))
 def test_odd_traffic_ends_as_it_does_without_an_upgrade(server, seed):
     assert play(server, seed, upgrade) == play(server, seed, lambda _: None)
 
@@ -110,7 +111,7 @@ def members(server, **options):
     return one, peer
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", seeds(2))
 def test_odd_interest_and_requests_cross_routes(server, seed):
     both, dice = members(server), random.Random(seed)
     clients = [Odd(both[0], b"a")]

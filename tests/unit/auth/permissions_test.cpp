@@ -8,6 +8,7 @@
 
 #include "auth/publish_cache.h"
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "subject/subject.h"
 
@@ -117,7 +118,7 @@ struct Model {
 // Whoever subscribes gets a message exactly if that is allowed, however the rules, the wildcards
 // and the groups meet.
 TEST(Permissions, NothingPassesThatIsNotAllowed) {
-  base::Random random(7);
+  base::Random random(FreshSeed(7));
   const auto subject = [&](bool wild) {
     std::string text;
     for (uint32_t token = 0, count = 1 + random.Below(3); token < count; ++token) {

@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::base {
@@ -158,7 +159,7 @@ TEST(ByteRing, LargestRecordFitsAtEveryOffset) {
 }
 
 TEST(ByteRing, AgreesWithAQueueOverRandomOperations) {
-  std::mt19937 random(5);
+  std::mt19937 random(FreshSeed(5));
   ByteRing ring(512);
   std::deque<std::string> committed, visible;
   for (int i = 0; i < Rounds(200'000); ++i) {
@@ -222,7 +223,7 @@ void CarryRecordsBetweenTwoThreads(size_t capacity) {
   constexpr int kRecords = Rounds(100'000);
   ByteRing ring(capacity);
   std::thread producer([&] {
-    std::mt19937 random(9);
+    std::mt19937 random(FreshSeed(9));
     for (int i = 0; i < kRecords; ++i) {
       const size_t bytes = 8 + random() % 200;
       char* room = ring.Prepare(bytes);
@@ -238,7 +239,7 @@ void CarryRecordsBetweenTwoThreads(size_t capacity) {
     }
     ring.Publish();
   });
-  std::mt19937 random(9);
+  std::mt19937 random(FreshSeed(9));
   int broken = 0;
   for (int expected = 0; expected < kRecords;) {
     const auto front = ring.Front();

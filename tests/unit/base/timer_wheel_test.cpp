@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::base {
@@ -163,7 +164,7 @@ TEST(TimerWheel, MayDieBeforeItsTimers) {
 // Against a sorted list: fires the same timers at the same ticks, in whatever steps time goes.
 TEST(TimerWheel, AgreesWithASortedList) {
   constexpr uint64_t kSeed = 11;
-  std::mt19937_64 random(kSeed);
+  std::mt19937_64 random(FreshSeed(kSeed));
   const auto below = [&](uint64_t bound) { return random() % bound; };
   const uint64_t spans[] = {3, 70, 5000, 300'000, 20'000'000};
   for (int round = 0; round < Rounds(20); ++round) {
@@ -221,7 +222,7 @@ TEST(TimerWheel, AgreesWithASortedList) {
 
 // Driven by NextTick alone, as a shard does, nothing is late.
 TEST(TimerWheel, NextTickIsEnoughToBeInTime) {
-  std::mt19937_64 random(3);
+  std::mt19937_64 random(FreshSeed(3));
   TimerWheel wheel(777);
   std::vector<std::unique_ptr<Alarm>> alarms;
   for (int i = 0; i < 300; ++i) {

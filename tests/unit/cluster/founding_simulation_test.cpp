@@ -2,7 +2,6 @@
 // lost writes, from a seed.
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <deque>
 #include <map>
 #include <memory>
@@ -18,6 +17,7 @@
 #include "base/random.h"
 #include "cluster/founding.h"
 #include "cluster/store_owner.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::cluster {
@@ -417,17 +417,7 @@ class FoundingWorld {
 
 constexpr int kFaultySteps = 400;
 
-uint64_t NumberFrom(const char* variable, uint64_t otherwise) {
-  const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe)
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
-
-// FOUNDING_SEEDS asks for a longer run, and FOUNDING_FIRST_SEED for another part of it.
-std::vector<uint64_t> FoundingSeeds() {
-  std::vector<uint64_t> seeds(NumberFrom("FOUNDING_SEEDS", Rounds(300)));
-  std::iota(seeds.begin(), seeds.end(), NumberFrom("FOUNDING_FIRST_SEED", 1));
-  return seeds;
-}
+std::vector<uint64_t> FoundingSeeds() { return TestSeeds(Rounds(300U)); }
 
 FoundingWorld Founded(uint64_t seed, Flaw flaw) {
   FoundingWorld world(seed, flaw);

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 
 namespace martlet::leaf {
 namespace {
@@ -81,7 +82,7 @@ TEST(InterestTable, EachLinkKnowsExactlyWhatItShould) {
                                : Holder::kDownlink,
                        10 + i, 1 + i % 4});
   const std::vector<std::string> subjects = {"a", "a.b", "a.>", "b", "$LDS.x"};
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (const uint64_t seed : TestSeeds(60)) {
     SCOPED_TRACE(seed);
     base::Random random(seed);
     auto table = std::make_unique<InterestTable>();

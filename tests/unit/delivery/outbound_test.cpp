@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::delivery {
@@ -120,7 +121,7 @@ TEST(Outbound, EmptyOwnsNoMemory) {
 }
 
 TEST(Outbound, AgreesWithAString) {
-  std::mt19937 random(4);
+  std::mt19937 random(FreshSeed(4));
   ChunkPool pool;
   Outbound out(pool);
   std::string model;
@@ -271,7 +272,7 @@ TEST(Outbound, ManySharedBytesAreNotCopied) {
 
 // Several connections, shared and own bytes in any order, sent in any portions.
 TEST(Outbound, ConnectionsThatShareAgreeWithStrings) {
-  std::mt19937 random(5);
+  std::mt19937 random(FreshSeed(5));
   ChunkPool pool;
   constexpr size_t kCount = 5;
   std::vector<std::unique_ptr<Outbound>> outs;

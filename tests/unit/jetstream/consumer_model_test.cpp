@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "one_stream.h"
 #include "rounds.h"
 
@@ -25,7 +26,7 @@ std::vector<uint64_t> PositionIn(const std::string& info) {
 }
 
 class ConsumerModel : public OneStream, public testing::WithParamInterface<uint64_t> {};
-INSTANTIATE_TEST_SUITE_P(Seeds, ConsumerModel, testing::Range<uint64_t>(1, 1 + Rounds(12U)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ConsumerModel, testing::ValuesIn(TestSeeds(Rounds(12U))));
 
 // A start counts the undelivered messages anew, drops pending ones that have gone, and reads the
 // checkpoint with its changes.

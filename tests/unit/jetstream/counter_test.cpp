@@ -9,6 +9,7 @@
 #include <openssl/crypto.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -23,7 +24,7 @@ TEST(Counter, ReadsWhatIsAnInteger) {
 }
 
 TEST(Counter, AddsLikeAMachine) {
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   for (int i = 0; i < 20000; ++i) {
     const uint32_t span = i % 2 == 0 ? 30 : 1'000'000'000;
     const int64_t a = static_cast<int64_t>(random.Below(span)) - span / 2;
@@ -48,7 +49,7 @@ TEST(Counter, CarriesAndBorrowsThroughAllDigits) {
 }
 
 TEST(Counter, AddsLongNumbersLikeOpenSslInOnePiece) {
-  base::Random random(2);
+  base::Random random(FreshSeed(2));
   const auto number = [&random] {
     const std::string_view digits = random.Below(2) == 0 ? "0123456789" : "09";
     std::string text = random.Below(2) == 0 ? "1" : "-1";

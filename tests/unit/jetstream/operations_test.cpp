@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "world.h"
@@ -67,7 +68,7 @@ TEST(Operations, ALogThatGetsOnlyThemIsEqual) {
       R"("max_msgs":12,"max_msgs_per_subject":3)",
       R"("max_age":3000000000,"subject_delete_marker_ttl":1000000000)", R"("retention":"interest")",
       R"("retention":"workqueue","max_bytes":900)"};
-  for (uint64_t seed = 1; seed <= Rounds(200U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(200U))) {
     store::SimulatedDisk disk(seed);
     store::MessageLog copy;
     SourcePositions positions(std::nullopt);

@@ -1,9 +1,8 @@
 // The promises J1 to J5 of docs/jetstream.md, on a disk that fails at any call.
 //
-// MARTLET_CRASHES=1000000 makes the random test longer, and MARTLET_SEED names its first seed.
+// MARTLET_CRASHES=1000000 makes the random test longer.
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -13,16 +12,12 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "world.h"
 
 namespace martlet::jetstream {
 namespace {
-
-uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
-  return value == nullptr ? otherwise : std::stoull(value);
-}
 
 // Clients of a stream L with a consumer and of a bucket K. They remember what they were told. Files
 // are tiny, so that a few turns switch the journal and compact blocks.
@@ -149,9 +144,8 @@ class Clients {
 void CrashRandomly(unsigned shards, uint64_t crashes) {
   constexpr uint64_t kCrashesOfSeed = 10;
   // Seed 4956 found a turn that an error had left half written.
-  const uint64_t first = FromEnvironment("MARTLET_SEED", 4940);
-  const uint64_t seeds = FromEnvironment("MARTLET_CRASHES", crashes) / kCrashesOfSeed;
-  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+  const uint64_t seeds = EnvironmentNumber("MARTLET_CRASHES", crashes) / kCrashesOfSeed;
+  for (const uint64_t seed : TestSeeds(seeds, 4950)) {
     Clients all(seed, shards);
     for (uint64_t crash = 0; crash < kCrashesOfSeed; ++crash) {
       const bool has_error = all.random.Below(4) == 0;
@@ -183,7 +177,7 @@ TEST(Promises, HoldOverRandomCrashesOnSeveralShards) { CrashRandomly(4, kSanitiz
 // A short script is cut at each call, and the disk keeps each subset of what was not synced. Beyond
 // MARTLET_SECTORS of them the pattern repeats.
 TEST(Promises, HoldAtEveryCallWithEverySubset) {
-  const uint64_t bits = FromEnvironment("MARTLET_SECTORS", kSanitized ? 1 : 4);
+  const uint64_t bits = EnvironmentNumber("MARTLET_SECTORS", kSanitized ? 1 : 4);
   bool was_cut = true;
   for (int64_t calls = 0; was_cut; ++calls) {
     uint64_t unsynced = 0;
@@ -207,7 +201,7 @@ TEST(Promises, HoldAtEveryCallWithEverySubset) {
 TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
   constexpr uint64_t kMessages = 30;
   const std::string body(200, 'x');
-  for (uint64_t seed = 1; seed <= Rounds(600U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(600U))) {
     SCOPED_TRACE(seed);
     Clients all(3 * seed + 1);
     for (uint64_t i = 0; i < kMessages; ++i) all.world.Ask("L", body);

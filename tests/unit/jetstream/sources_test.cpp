@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "jetstream/account.h"
 #include "rounds.h"
 #include "world.h"
@@ -172,7 +173,7 @@ TEST(Sources, EmptyAWorkQueue) {
 // Whatever is removed from a stream with sources, each message of its origins comes once, in order,
 // over crashes at any point.
 TEST(Sources, NothingIsLostOrCopiedTwiceByACrash) {
-  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(300U))) {
     store::SimulatedDisk disk(seed);
     base::Random random(seed * 17);
     World world(&disk, {.options = {.shards = seed % 2 == 0 ? 1U : 4U}});

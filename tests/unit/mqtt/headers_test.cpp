@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "mqtt/properties.h"
 #include "rounds.h"
 #include "samples.h"
@@ -55,7 +56,7 @@ void ExpectNoCommand(std::string_view block, std::string_view except = {}) {
 }
 
 TEST(MqttHeaders, PropertiesComeBackInOrderFromEachCopyAndCommandNothing) {
-  base::Random random(3);
+  base::Random random(FreshSeed(3));
   for (int round = 0; round < Rounds(2000) && !HasFailure(); ++round) {
     const std::string properties = RandomProperties(random);
     const bool retain = random.Below(2) == 0;

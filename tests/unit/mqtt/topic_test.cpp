@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "mqtt/sparkplug.h"
 #include "rounds.h"
 #include "samples.h"
@@ -57,7 +58,7 @@ TEST(MqttTopic, RefusesWhatAClientWouldRefuse) {
 
 // Since each topic comes back, no two have the same subject.
 TEST(MqttTopic, EachTopicIsALiteralSubjectAndComesBack) {
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   for (int round = 0; round < Rounds(30'000); ++round) {
     const std::string topic =
         RandomText(random, 7, {"/", "/", ".", " ", "*", ">", "s", "w", "g", "$", "é"});
@@ -70,7 +71,7 @@ TEST(MqttTopic, EachTopicIsALiteralSubjectAndComesBack) {
 }
 
 TEST(MqttTopic, FiltersMatchAsTheSpecificationSays) {
-  base::Random random(2);
+  base::Random random(FreshSeed(2));
   int matches = 0;
   for (int round = 0; round < Rounds(50'000); ++round) {
     const std::string topic = RandomText(random, 4, {"/", "/", "a", "$", "*", ">", "."});

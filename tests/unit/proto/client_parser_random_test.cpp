@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "client_parser_feeder.h"
+#include "fresh_seeds.h"
 #include "proto/client_parser.h"
 #include "rounds.h"
 
@@ -283,7 +284,7 @@ class StreamMaker {
 
 TEST(ClientParser, AgreesWithASlowParserOnRandomStreams) {
   constexpr uint64_t kSeed = 20240607;
-  StreamMaker maker(kSeed);
+  StreamMaker maker(FreshSeed(kSeed));
   for (int i = 0; i < Rounds(100'000); ++i) {
     const std::string stream = maker.Make();
     ParserLimits limits = {.control_line_bytes_max = 24, .payload_bytes_max = 16, .headers = true};
@@ -299,8 +300,7 @@ TEST(ClientParser, AgreesWithASlowParserOnRandomStreams) {
       at += bytes;
     }
     feeder.Resume(SIZE_MAX);
-    ASSERT_EQ(feeder.outcome(), expected) << "seed " << kSeed << ", stream " << i << ":\n"
-                                          << stream;
+    ASSERT_EQ(feeder.outcome(), expected) << "stream " << i << ":\n" << stream;
     ASSERT_EQ(Whole(stream, limits), expected) << "stream " << i << ":\n" << stream;
   }
 }

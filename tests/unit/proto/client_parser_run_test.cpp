@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "client_parser_feeder.h"
+#include "fresh_seeds.h"
 #include "proto/client_parser.h"
 
 namespace martlet::proto {
@@ -120,7 +121,7 @@ TEST(ClientParser, TheQuickWayAgreesWithTheLongOne) {
     }
     return text;
   };
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   const auto draw = [&](const std::vector<std::string>& texts) {
     return texts[random.Below(static_cast<uint32_t>(texts.size()))];
   };

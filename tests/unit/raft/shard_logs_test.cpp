@@ -11,6 +11,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "raft/shared_log.h"
 #include "simulated_disk.h"
 #include "store/store_format.h"
@@ -79,7 +80,7 @@ LoggedMembers ReadMembers(store::Disk& disk, unsigned shards) {
 }
 
 TEST(ShardLogs, NoPowerCutLosesAVoteOrAnEntryOrBringsBackAnOldOne) {
-  for (uint64_t seed = 0; seed < 150; ++seed) {
+  for (const uint64_t seed : TestSeeds(150, 0)) {
     SCOPED_TRACE(seed);
     base::Random random(seed);
     store::SimulatedDisk disk(seed);

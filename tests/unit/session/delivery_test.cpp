@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "world.h"
 
@@ -531,7 +532,7 @@ TEST(Delivery, ClientThatClosesInAFanOutDoesNotDisturbTheOthers) {
 // Publishers, subscribers and members come and go at random; whoever stays gets all, in order.
 TEST(Delivery, StayingSubscriberMissesNothingWhateverHappensAround) {
   World world(3, {}, 16'384);
-  base::Random random(77);
+  base::Random random(FreshSeed(77));
   Client& staying = world.Connect(0);
   staying.Feed("SUB x.> 1\r\n");
   std::vector<Client*> publishers = {&world.Connect(0), &world.Connect(1), &world.Connect(2)};

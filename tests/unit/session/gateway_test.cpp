@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "route.h"
 #include "session/gateway/cluster_interest.h"
 #include "subject/ack_mark.h"
@@ -343,7 +344,7 @@ struct Hearer final : ClusterInterest::Listener {
 };
 
 TEST(ClusterInterestTest, ANewcomerEndsWithWhatIsWantedWhateverChangesMeanwhile) {
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   for (int round = 0; round < 50; ++round) {
     ClusterInterest table;
     std::set<std::pair<std::string, uint64_t>> held;

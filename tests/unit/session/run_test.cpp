@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "world.h"
 
@@ -16,7 +17,7 @@ namespace {
 // Clients with subscriptions of all kinds on three shards, the same for the same seed.
 class Crowd {
  public:
-  explicit Crowd(unsigned seed, const Options& options) : world_(3, options), random_(seed) {
+  explicit Crowd(uint64_t seed, const Options& options) : world_(3, options), random_(seed) {
     for (int i = 0; i < 8; ++i) {
       const std::string members = Chance(3) ? "\"echo\":false" : "";
       clients_.push_back(
@@ -54,7 +55,7 @@ class Crowd {
   std::vector<Client*> clients_;
 };
 
-std::vector<std::string> Messages(unsigned seed) {
+std::vector<std::string> Messages(uint64_t seed) {
   std::mt19937 random(seed);
   std::vector<std::string> messages;
   while (messages.size() < 60) {
@@ -76,7 +77,7 @@ std::vector<std::string> Messages(unsigned seed) {
 }
 
 TEST(Run, BringsWhatItsMessagesBringOneByOne) {
-  for (unsigned seed = 0; seed < Rounds(300u); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(300u), 0)) {
     Options options;
     if (seed % 3 == 0) {
       options.max_pending_bytes = 50'000;  // some fall behind, and are closed

@@ -8,6 +8,7 @@
 
 #include "base/random.h"
 #include "fake_server.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::shard {
@@ -128,7 +129,7 @@ class Crowd {
 };
 
 TEST(AnyOrder, OfTurnsPiecesAndFullSocketsLosesNothing) {
-  for (uint64_t seed = 1; seed <= (kSanitized ? 3U : 20U); ++seed) {
+  for (const uint64_t seed : TestSeeds(kSanitized ? 3U : 20U)) {
     SCOPED_TRACE(seed);
     Shards server(3);
     Crowd crowd(server, seed);

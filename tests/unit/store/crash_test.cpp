@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "encodings.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
@@ -79,7 +80,7 @@ void Compare(const MessageLog& log, const Model& committed, const Model& newest)
 
 TEST_P(EncodedCrash, KeepsWhatWasCommitted) {
   constexpr uint64_t kCrashes = Rounds(4000);
-  for (uint64_t seed = 1; seed <= kCrashes / 4; ++seed) {
+  for (const uint64_t seed : TestSeeds(kCrashes / 4)) {
     SimulatedDisk disk(seed);
     base::Random random(seed * 977);
     Model committed;
@@ -146,7 +147,7 @@ TEST_P(EncodedCrash, KeepsWhatWasCommitted) {
 TEST_P(EncodedCrash, LosesOneRecordForOneBit) {
   // Here a frame holds a whole block.
   const uint64_t lost_max = GetParam().compresses ? kBlockBytes / 100 : 1;
-  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(300U))) {
     SimulatedDisk disk(seed);
     constexpr uint64_t kMessages = 100;
     {
@@ -177,7 +178,7 @@ TEST_P(EncodedCrash, LosesOneRecordForOneBit) {
 }
 
 TEST_P(EncodedCrash, ASummarySaysWhatItsBlockSays) {
-  for (uint64_t seed = 1; seed <= Rounds(200U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(200U))) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
     {
@@ -256,7 +257,7 @@ TEST_P(EncodedCrash, ALogTakesAtMostAFewTimesItsMessages) {
 
 // The text is a number, and each change is the next one.
 TEST_P(EncodedCrash, ACheckpointKeepsItsCommittedChanges) {
-  for (uint64_t seed = 1; seed <= Rounds(300U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(300U))) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
     GetParam().Unlock(disk);
@@ -290,7 +291,7 @@ TEST_P(EncodedCrash, ACheckpointKeepsItsCommittedChanges) {
 }
 
 TEST_P(EncodedCrash, ACheckpointIsOldOrNew) {
-  for (uint64_t seed = 1; seed <= 2000; ++seed) {
+  for (const uint64_t seed : TestSeeds(2000)) {
     SimulatedDisk disk(seed);
     base::Random random(seed);
     GetParam().Unlock(disk);

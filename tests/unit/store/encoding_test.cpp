@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "encodings.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "store/block_conversion.h"
@@ -187,7 +188,7 @@ TEST_P(EncodedLog, TriesAFailedErasureAgain) {
 }
 
 TEST_P(EncodedLog, ReportsAllThatDamageHides) {
-  for (uint64_t seed = 1; seed <= Rounds(20U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(20U))) {
     SimulatedDisk disk(seed);
     auto log = GetParam().Open(disk, kEncodedBlockBytes);
     AppendOrders(*log, 700);

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "store/message_log.h"
 #include "store/sequence_set.h"
@@ -28,7 +29,7 @@ std::string RandomTokens(base::Random& random, bool wildcards) {
 }
 
 TEST(LogSearch, AnswersLikeAListWithManySubjectsAndFilters) {
-  for (uint64_t seed = 1; seed <= Rounds(20U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(20U))) {
     base::Random random(seed);
     MessageLog log;
     std::map<uint64_t, std::string> list;
@@ -93,7 +94,7 @@ TEST(LogSearch, CostsNoMoreInALogOfTenTimesTheSize) {
 }
 
 TEST(SequenceSet, AnswersLikeASet) {
-  for (uint64_t seed = 1; seed <= Rounds(10U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(10U))) {
     base::Random random(seed);
     SequenceSet set;
     std::vector<uint64_t> list;

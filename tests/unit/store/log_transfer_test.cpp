@@ -11,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::store {
@@ -26,7 +27,7 @@ std::string OddText(base::Random& random, std::string_view alphabet) {
 
 TEST(LoadedSubjects, AreThoseOfAMapInItsOrder) {
   using namespace std::string_view_literals;
-  for (uint64_t seed = 1; seed <= Rounds(12U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(12U))) {
     base::Random random(seed);
     const std::string_view alphabet = seed % 3 == 0   ? "a\0\xFF"sv
                                       : seed % 3 == 1 ? "ab"

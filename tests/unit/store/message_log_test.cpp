@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::store {
@@ -27,7 +28,7 @@ bool Matches(const std::string& filter, const std::string& subject) {
 TEST(MessageLog, AnswersLikeAList) {
   const std::vector<std::string> subjects = {"a", "a.b", "a.c", "b.c", "b.d"};
   const std::vector<std::string> filters = {">", "a", "a.*", "b.*", "b.d", "none"};
-  for (uint64_t seed = 1; seed <= Rounds(60U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(60U))) {
     base::Random random(seed);
     MessageLog log;
     std::vector<Kept> list;
@@ -68,7 +69,7 @@ TEST(MessageLog, AnswersLikeAList) {
 
 TEST(MessageLog, KnowsTheEndsOfASubjectThatShrinks) {
   const SubjectFilter wanted(std::vector<std::string>{"a"});
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (const uint64_t seed : TestSeeds(20)) {
     base::Random random(seed);
     MessageLog log;
     uint64_t first = 1;

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "store/block_image.h"
@@ -43,7 +44,7 @@ BodiesBySequence BodiesInFiles(const SimulatedDisk& disk) {
 TEST(Savepoint, TheFilesHaveTheLogAsItWasThen) {
   uint64_t partial_commits = 0;
   uint64_t whole_commits = 0;
-  for (uint64_t seed = 1; seed <= Rounds(30U); ++seed) {
+  for (const uint64_t seed : TestSeeds(Rounds(30U))) {
     base::Random random(seed);
     SimulatedDisk disk(seed);
     disk.MakeDirectory("d");

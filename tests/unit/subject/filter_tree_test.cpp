@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 
 namespace martlet::subject {
 namespace {
@@ -22,7 +23,7 @@ std::string RandomTreeFilter(base::Random& random, bool wildcards) {
 }
 
 TEST(FilterTree, FindsWhatTheRulesFind) {
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   FilterTree<int> tree;
   std::map<int, std::string> filters;
   for (int step = 0; step < 5000; ++step) {

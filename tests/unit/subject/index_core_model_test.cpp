@@ -12,6 +12,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "model.h"
 #include "subject/index_core.h"
 
@@ -349,7 +350,7 @@ void ExpectSound(const Scenario& scenario, Limits limits) {
   const Outcome all = ExploreAll(scenario, Deeper(limits));
   EXPECT_EQ(all.error, "") << "execution " << all.executions;
   EXPECT_TRUE(all.complete) << "the limits are too wide for " << all.executions << " executions";
-  const Outcome random = ExploreRandom(scenario, 1, RandomExecutions());
+  const Outcome random = ExploreRandom(scenario, FreshSeed(1), RandomExecutions());
   EXPECT_EQ(random.error, "") << "seed 1, execution " << random.executions;
   testing::Test::RecordProperty("executions", std::to_string(all.executions));
 }
@@ -371,9 +372,9 @@ TEST(IndexCoreModel, OneIdentityIsInOnceWhereverItsShardsComeFrom) {
 TEST(IndexCoreModel, NothingIsLostWhileTheTableGrows) { ExpectSound(GrowsUnderAll, {2, 1}); }
 
 TEST(IndexCoreModel, AnythingAtRandom) {
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(FreshSeed(1));
   const auto scenario = [&](Execution& execution) { Anything(execution, random); };
-  const Outcome outcome = ExploreRandom(scenario, 1, RandomExecutions());
+  const Outcome outcome = ExploreRandom(scenario, FreshSeed(1), RandomExecutions());
   EXPECT_EQ(outcome.error, "") << "execution " << outcome.executions;
 }
 

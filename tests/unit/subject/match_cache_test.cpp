@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::subject {
@@ -157,7 +158,7 @@ TEST_F(MatchCacheTest, RepliesToOneClientShareAMatch) {
 }
 
 TEST_F(MatchCacheTest, MatchOnceAgreesWithTheIndexWhileFiltersComeAndGo) {
-  base::Random random(1);
+  base::Random random(FreshSeed(1));
   const auto draw = [&](std::initializer_list<const char*> tokens) {
     return std::string(tokens.begin()[random.Below(static_cast<uint32_t>(tokens.size()))]);
   };

@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 
 namespace martlet::subject {
@@ -23,7 +24,7 @@ struct Block {
 
 TEST(NodePool, BlocksAreAlignedAndApart) {
   NodePool pool;
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(FreshSeed(1));
   std::vector<Block> blocks;
   for (int round = 0; round < 100'000; ++round) {
     if (blocks.size() > 20'000 || (!blocks.empty() && random() % 3 == 0)) {

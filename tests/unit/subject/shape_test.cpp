@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "subject/subject.h"
 #include "subject/tokens.h"
 
@@ -15,7 +16,7 @@ namespace {
 constexpr AccountId kAccount = 3;
 
 TEST(TokenEnds, AgreesWithForEachToken) {
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(FreshSeed(1));
   for (int round = 0; round < 20'000; ++round) {
     std::string text;
     const size_t size = random() % (round % 50 == 0 ? 400 : 40);
@@ -64,7 +65,7 @@ TEST(Shape, SubjectFindsTheHashOfAMixedFilterByItsPlan) {
 }
 
 TEST(Shape, MatchesTokensIsMatches) {
-  std::mt19937_64 random(2);
+  std::mt19937_64 random(FreshSeed(2));
   const auto text = [&](std::string_view alphabet, bool tail) {
     std::string made;
     for (size_t i = 1 + random() % 4; i > 0; --i) {

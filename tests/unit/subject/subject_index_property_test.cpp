@@ -10,6 +10,7 @@
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
 #include "rounds.h"
 #include "subject/match_cache.h"
 #include "subject/subject.h"
@@ -273,7 +274,7 @@ class History {
     MatchCache::Memo memo = {};
   };
 
-  std::mt19937_64 random_{kSeed};
+  std::mt19937_64 random_{FreshSeed(kSeed)};
   SubjectIndex index_{kPropertyShards};
   std::vector<std::unique_ptr<MatchCache>> caches_;
   std::vector<std::unique_ptr<PropertyLive>> live_;
@@ -288,7 +289,7 @@ TEST(SubjectIndexProperty, AgreesWithAPlainList) {
   History history;
   for (long i = 0; i < operations; ++i) {
     const std::string wrong = history.Step();
-    ASSERT_EQ(wrong, "") << "seed " << kSeed << ", operation " << i;
+    ASSERT_EQ(wrong, "") << "operation " << i;
   }
 }
 

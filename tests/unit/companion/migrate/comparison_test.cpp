@@ -8,6 +8,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
+
 namespace martlet::migrate {
 namespace {
 
@@ -62,7 +64,7 @@ TEST(MigrateComparison, OnlyATtlThatEndsExcusesAMessage) {
 }
 
 TEST(MigrateComparison, AWalkFindsEveryExtraAndStopsAtTheFirstLoss) {
-  std::mt19937_64 random(1);
+  std::mt19937_64 random(FreshSeed(1));
   for (int round = 0; round < 500; ++round) {
     Sequences source, copy;
     const uint64_t spacing = 1 + random() % 9;

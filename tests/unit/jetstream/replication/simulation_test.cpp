@@ -9,9 +9,9 @@
 
 #include "clients.h"
 #include "cluster_world.h"
+#include "fresh_seeds.h"
 #include "jetstream/replication/cluster_info.h"
 #include "rounds.h"
-#include "seeds.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -289,20 +289,19 @@ class Simulation {
 };
 
 TEST(Simulation, LosesNothingThatItHasAcknowledged) {
-  const uint64_t first = SeedSetting("MARTLET_SEED", 1);
-  const uint64_t seeds = SeedSetting("MARTLET_SEEDS", Rounds(150U));
+  const std::vector<uint64_t> seeds = TestSeeds(Rounds(150U));
   uint64_t successes = 0;
-  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+  for (const uint64_t seed : seeds) {
     Simulation simulation(seed);
     const std::string fault = simulation.Run();
     if (!fault.empty()) {
       ADD_FAILURE() << "seed " << seed << ": "
-                    << (seeds == 1 ? fault + "\n" + simulation.log() : fault.substr(0, 160));
+                    << (seeds.size() == 1 ? fault + "\n" + simulation.log() : fault.substr(0, 160));
     }
     successes += simulation.successes();
   }
-  std::cout << seeds << " seeds, " << successes << " operations have succeeded\n";
-  EXPECT_GT(successes, seeds == 1 ? 0 : 50 * seeds);
+  std::cout << seeds.size() << " seeds, " << successes << " operations have succeeded\n";
+  EXPECT_GT(successes, seeds.size() == 1 ? 0 : 50 * seeds.size());
 }
 
 TEST(Simulation, RepeatsASeedExactly) {

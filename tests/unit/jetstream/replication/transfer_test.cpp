@@ -1,7 +1,6 @@
 // Planned changes of leader under clients that never retry, and pull requests after a kill.
 // MARTLET_SEED names the first seed, and MARTLET_SEEDS how many.
 #include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <map>
 #include <optional>
@@ -12,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster_world.h"
+#include "fresh_seeds.h"
 #include "jetstream/headers.h"
 #include "rounds.h"
 #include "scenario.h"
@@ -20,11 +20,6 @@ namespace martlet::jetstream {
 namespace {
 
 using Answer = std::optional<ClusterWorld::Reply>;
-
-uint64_t FromEnvironment(const char* name, uint64_t usual) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe)
-  return value == nullptr ? usual : std::stoull(value);
-}
 
 std::string StreamWith(int64_t replicas) {
   return R"({"name":"S","subjects":["s.*"],"allow_direct":true,"num_replicas":)" +
@@ -265,12 +260,11 @@ class Maintenance {
 };
 
 void ForEachSeed(uint64_t usual, const std::function<std::string(Maintenance&, uint64_t)>& run) {
-  const uint64_t first = FromEnvironment("MARTLET_SEED", 1);
-  const uint64_t seeds = FromEnvironment("MARTLET_SEEDS", usual);
-  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+  const std::vector<uint64_t> seeds = TestSeeds(usual);
+  for (const uint64_t seed : seeds) {
     Maintenance cluster(seed);
     const std::string fault = run(cluster, seed);
-    EXPECT_EQ(fault, "") << "seed " << seed << "\n" << (seeds == 1 ? cluster.world.log : "");
+    EXPECT_EQ(fault, "") << "seed " << seed << "\n" << (seeds.size() == 1 ? cluster.world.log : "");
   }
 }
 

@@ -11,9 +11,9 @@
 
 #include "base/check.h"
 #include "cluster_world.h"
+#include "fresh_seeds.h"
 #include "jetstream/headers.h"
 #include "rounds.h"
-#include "seeds.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -252,12 +252,12 @@ class QueueModel {
 };
 
 TEST(WorkQueue, KeysStayInOrderAndEachMessageIsAcknowledgedOrCopied) {
-  const uint64_t first = SeedSetting("MARTLET_SEED", 1);
-  const uint64_t seeds = SeedSetting("MARTLET_SEEDS", Rounds(40U));
-  for (uint64_t seed = first; seed < first + seeds && !HasFailure(); ++seed) {
+  const std::vector<uint64_t> seeds = TestSeeds(Rounds(40U));
+  for (const uint64_t seed : seeds) {
+    if (HasFailure()) break;
     QueueModel model(seed);
     const std::string fault = model.Run();
-    EXPECT_EQ(fault, "") << "seed " << seed << "\n" << (seeds == 1 ? model.log() : "");
+    EXPECT_EQ(fault, "") << "seed " << seed << "\n" << (seeds.size() == 1 ? model.log() : "");
     EXPECT_TRUE(!fault.empty() || (model.copies() > 8 && model.late_answers() > 0)) << seed;
   }
 }
