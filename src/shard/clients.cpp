@@ -47,6 +47,7 @@ void Clients::OnSettings(const session::ServerSettings& before, bool tell_client
   }
   const session::Listeners& listeners = context_.settings->listeners;
   if (old_leaves != leaves || before.listeners.leaf_urls != listeners.leaf_urls ||
+      before.info.cluster != context_.cluster_name ||
       (leaves.port != 0 && before.listeners.websocket_urls != listeners.websocket_urls)) {
     for (const auto& [id, client] : context_.clients) {
       if (session::LeafLink* const link = AsClient(*client).leaf()) link->OnSettings(before);
