@@ -357,6 +357,7 @@ monitor::Totals Inquiries::Sums() const {
     sums.out_msgs += stats->out_messages.Get();
     sums.out_bytes += stats->out_bytes.Get();
     sums.slow_consumers += stats->slow_consumers.Get();
+    sums.pinned_account_fails += stats->pinned_account_fails.Get();
     sums.stale_connections += stats->stale_connections.Get();
     sums.stalled_clients += stats->stalls.Get();
     sums.subscriptions += stats->subscriptions.Get();

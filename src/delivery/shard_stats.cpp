@@ -44,7 +44,8 @@ constexpr base::Counter ShardStats::*kKeptTotals[] = {&ShardStats::in_messages,
                                                       &ShardStats::gateway_out_messages,
                                                       &ShardStats::gateway_out_bytes,
                                                       &ShardStats::slow_gateways,
-                                                      &ShardStats::stale_gateways};
+                                                      &ShardStats::stale_gateways,
+                                                      &ShardStats::pinned_account_fails};
 
 }  // namespace
 

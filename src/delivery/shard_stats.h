@@ -96,6 +96,8 @@ struct ShardStats {
   base::Counter slow_gateways;
   base::Counter stale_gateways;
 
+  base::Counter pinned_account_fails;  // logins refused by resolver_pinned_accounts
+
   /// For an upgrade: the totals of /varz and of MQTT. The others begin again, as after a restart.
   [[gnu::cold]] void Export(handover::Writer& out) const;
   [[gnu::cold]] void Import(handover::Reader& in);

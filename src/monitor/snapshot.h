@@ -38,6 +38,7 @@ struct Totals {
   uint64_t out_bytes = 0;
   uint64_t slow_consumers = 0;
   uint64_t stale_connections = 0;
+  uint64_t pinned_account_fails = 0;
   uint64_t stalled_clients = 0;
   uint64_t subscriptions = 0;
   uint64_t subscriptions_made = 0;  // ever

@@ -358,6 +358,8 @@ http::Response Varz(const ServerSnapshot& server) {
   json.OptionalList("key_algorithms", std::vector<std::string>{"ed25519"});
   json.OptionalMember("system_account", server.options.system_account);
   const Totals& totals = server.totals;
+  if (totals.pinned_account_fails != 0)
+    json.Member("pinned_account_fails", totals.pinned_account_fails);
   WriteSlowByKind(totals, json);
   WriteStaleByKind(totals, json);
   json.Key("disk_io_wait_stats");

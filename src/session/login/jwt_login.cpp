@@ -79,6 +79,7 @@ JwtLogin::Answer JwtLogin::Begin() {
   user_ = *std::move(user);
   token_ = auth::WithoutLineEnds(token_);
   if (IsPinnedOut(user_.account())) {
+    client_.context().stats.pinned_account_fails.Add();
     return Refuse("Account " + user_.account() + " not listed as operator pinned account");
   }
   return EnterAccount(true);

@@ -112,6 +112,7 @@ def test_pinned_accounts(realm, start):
     assert stays.does()
     assert log_in(one, other).is_refused()
     log_in(one, realm.system).admitted()
+    assert one.json("/varz")["pinned_account_fails"] == 1
 
 
 @pytest.mark.parametrize("other", ["server_command", "reference_command"])
