@@ -7,6 +7,8 @@
 #include "delivery/import_trail.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/route_exports.h"
+#include "mqtt/write_order.h"
+#include "subject/cluster_scope.h"
 
 namespace martlet::delivery {
 namespace {
@@ -22,6 +24,18 @@ bool IsWantedOnlyBy(uint64_t link, const subject::MatchResult& match) {
   const auto is_its = [&](const subject::Filter* one) { return PeerOf(*one).link == link; };
   return match.plain.empty() && match.groups.empty() && match.remote.empty() &&
          match.crossings == 0 && std::ranges::all_of(match.leaves, is_its);
+}
+
+// A stored copy crosses only if its message may, unless the publisher's own streams are behind the
+// link. A message that waits for its PUBREL is of no use to other streams.
+bool MaySendMqttWrite(const leaf::Rules& rules, const Message& message) {
+  const bool is_copy = subject::IsMqttCopy(message.subject);
+  if (!is_copy && !message.subject.starts_with("$MQTT.qos2.in.")) return true;
+  const auto tag = mqtt::WriteTag::Parse(message.reply);
+  if (!message.reply.empty() && (!tag || tag->is_local == 0)) return true;
+  if (!is_copy) return false;
+  const std::string_view own = message.subject.substr(message.subject.find("msgs.") + 5);
+  return !own.empty() && rules.Sends(own);
 }
 
 }  // namespace
@@ -48,6 +62,8 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
         (hub_ == peer.origin || hub_ == kNoLeafOrigin || peer.origin == kNoLeafOrigin);
     if (returns) return false;
   }
+  if (message.subject.starts_with("$MQTT.") && !MaySendMqttWrite(*peer.rules, message)) [[unlikely]]
+    return false;
   if (peer.import == nullptr) return peer.rules->Sends(message.subject, filter.queue());
   return !message.is_private &&
          peer.rules->Sends(peer.import->ToLocal(message.subject, renamed_), filter.queue());
