@@ -100,7 +100,7 @@ void StoreQueue::Transmit(Write& write) {
   std::string& reply = account_.service().scratch().reply;
   reply.assign(account.reply_prefix()).append("W");
   mqtt::AppendToken(number_, reply);
-  if (IsCopy(write)) {
+  if (write.kind != Kind::kDelete) {
     const mqtt::WriteTag tag = {.number = write.number,
                                 .distance = previous == nullptr ? 0 : write.to_previous,
                                 .attempt = ++write.attempt,

@@ -39,7 +39,6 @@ def test_each_domain_has_its_sessions_and_messages_cross(server, backend, device
         side.subscribe("t", 2)
     wait_for(lambda: "$MQTT.msgs.>" in leaf.json("/leafz?subs=1")["leafs"][0]["subscriptions_list"], "interest")
     wait_for(lambda: "$MQTT.msgs.>" in hub.json("/leafz?subs=1")["leafs"][0]["subscriptions_list"], "interest")
-    # Each side also holds the other's messages, under the same ids.
     for number, writer in enumerate(sides * 2):
         assert writer.publish("t", b"%d" % number, 2, packet_id=1) == 0
         assert [side.message().payload for side in sides] == [b"%d" % number] * 2

@@ -49,8 +49,8 @@ def with_streams(blocks):
 @pytest.fixture
 def node(server, backend):
     """A hub, or a leaf node whose account `linked` is joined to A on `hub`."""
-    def start(name, top, hub=None, linked="A", has_store=True):
-        link = (f'remotes: [{{account: {linked}, url: "nats://a:p@127.0.0.1:{hub.leaf_port}"}}]' if hub
+    def start(name, top, hub=None, linked="A", has_store=True, keys=""):
+        link = (f'remotes: [{{account: {linked}, url: "nats://a:p@127.0.0.1:{hub.leaf_port}", {keys}}}]' if hub
                 else "listen: 127.0.0.1:-1")
         store = f'jetstream {{store_dir: "{{dir}}/store", domain: {name}}}\n' if has_store else ""
         base = (f"server_name: {name}\nhttp: 127.0.0.1:-1\nleafnodes {{{link}}}\n{store}"
@@ -139,6 +139,29 @@ def test_an_importer_has_its_sessions_only_behind_a_link(node, device, way):
     reader = device(hub, "r", **login("a"))
     reader.subscribe(f"{level}/+", 2)
     check_all_kinds(device, node("leaf", with_streams(blocks), hub, linked="B"), reader, level)
+
+
+@pytest.mark.parametrize("key", ["deny_exports", "deny_imports"])
+def test_no_stored_copy_of_a_denied_message_crosses_a_link(node, device, key):
+    hub = node("hub", with_streams({"A": ""}))
+    leaf = node("leaf", with_streams({"A": ""}), hub, keys=f"{key}: t.secret")
+    near, far = (leaf, hub) if key == "deny_exports" else (hub, leaf)
+    watcher = User(far, "a").subscribe(">")
+    wait_for_path(User(near, "a"), "probe", watcher)
+    writer = device(near, "w", clean=False, **login("a"))
+    for qos in (0, 1, 2):
+        assert writer.publish("t/secret", b"secret", qos, retain=True) == 0
+    writer.publish("t/open", qos=1)
+    while (message := watcher.next()).subject != "$MQTT.msgs.t.open":
+        assert message.body != b"secret", message
+
+
+def test_a_leaf_without_a_store_keeps_a_denied_topic_for_its_own_devices(node, device):
+    top = with_streams({"A": ""})
+    leaf = node("leaf", top, node("hub", top), has_store=False, keys='deny_exports: "t.*"')
+    reader = device(leaf, "r", **login("a"))
+    reader.subscribe("t/+", 2)
+    check_all_kinds(device, leaf, reader, "t")
 
 
 @pytest.mark.parametrize("apart", ["accounts", "domains"])
