@@ -239,6 +239,7 @@ mqtt::Fault MqttSender::OnAck(const mqtt::Ack& ack) {
   if (is_received) {
     if (message.stage == Stage::kSent && mqtt_.session().is_durable()) {
       message.stage = Stage::kStoring;
+      storing_.push_back(ack.packet_id);
       StoreRelease(ack.packet_id);
     } else if (message.stage == Stage::kSent) {
       SendRelease(ack.packet_id, message);
@@ -410,9 +411,13 @@ void MqttSender::Import(handover::Reader& in,
 }
 
 void MqttSender::OnTakenOver() {
+  storing_.clear();
   for (const auto& [packet_id, message] : in_flight_) {
-    if (message.stage == Stage::kStoring) StoreRelease(packet_id);
+    if (message.stage == Stage::kStoring) storing_.push_back(packet_id);
   }
+  std::ranges::sort(storing_, {},
+                    [this](uint16_t id) { return in_flight_.find(id)->second.sequence; });
+  for (const uint16_t packet_id : storing_) StoreRelease(packet_id);
   if (reservations_ != nullptr) reservations_->OnTakenOver();
   if (!in_flight_.empty()) ArmTimer();
   DeleteReleases();

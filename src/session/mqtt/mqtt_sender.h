@@ -129,6 +129,7 @@ class MqttSender {
   void Enqueue(const Offer& offer);
   std::list<Waiting>::iterator Dequeue(std::list<Waiting>::iterator waiting);
   void StoreRelease(uint16_t packet_id, uint64_t delay_ms = 0);
+  void SendStoredReleases();
   void SendRelease(uint16_t packet_id, InFlight& message);
   void Erase(uint16_t packet_id);
   void ArmTimer();
@@ -139,6 +140,7 @@ class MqttSender {
   absl::flat_hash_map<Key, uint16_t> packet_ids_;  // 0: it waits
   std::list<Waiting> waiting_;
   std::map<uint16_t, ApiClient::Pending> release_calls_;
+  std::vector<uint16_t> storing_;    // in the order of their PUBRECs
   std::vector<uint16_t> completed_;  // whose releases cannot be deleted yet
   size_t waiting_bytes_ = 0;
   size_t waiting_retained_ = 0;

@@ -69,8 +69,9 @@ void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
           "message with QoS 2: " +
           reply.description);
     }
-    stored.has_release = reply.ok();
-    SendRelease(packet_id, stored);
+    stored.has_release |= reply.ok();
+    release_calls_.erase(packet_id);
+    SendStoredReleases();
   };
   mqtt_.session().account().api().Send(release_calls_[packet_id],
                                        {.subject = std::string(mqtt::kReleasePrefix) + mqtt_.hash(),
@@ -79,8 +80,15 @@ void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
                                        on_reply);
 }
 
+// Many clients pass a message on at its PUBREL, so none may pass one whose release is sent again.
+void MqttSender::SendStoredReleases() {
+  auto next = storing_.begin();
+  for (; next != storing_.end() && !release_calls_.contains(*next); ++next)
+    SendRelease(*next, in_flight_.find(*next)->second);
+  storing_.erase(storing_.begin(), next);
+}
+
 void MqttSender::SendRelease(uint16_t packet_id, InFlight& message) {
-  release_calls_.erase(packet_id);
   message.stage = Stage::kReleased;
   mqtt_.SendAck({PacketType::kPubrel, packet_id});
   if (message.feed != nullptr) message.feed->Ack(message.sequence, message.delivery);
@@ -138,7 +146,11 @@ void MqttSender::OnRelease(ConsumerFeed& releases, const mqtt::DeliveryInfo& at,
   message->releases = &releases;
   message->release_sequence = at.sequence;
   message->release_delivery = at.delivery;
-  if (message->stage < Stage::kReleased) SendRelease(packet_id, *message);
+  if (message->stage == Stage::kSent) SendRelease(packet_id, *message);
+  if (message->stage == Stage::kStoring) {
+    release_calls_.erase(packet_id);
+    SendStoredReleases();
+  }
   DeleteReleases();
 }
 

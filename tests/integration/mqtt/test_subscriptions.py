@@ -173,6 +173,27 @@ def test_version_4_gets_an_overdue_pubrel_again(broker: Any, device: Any, clean:
     assert [own.expect_ack(PUBREL, packet_id) for _ in range(3)] == [0] * 3
 
 
+@pytest.mark.parametrize("upgrades", [False, True])
+def test_pubrels_keep_their_order_when_releases_are_lost(broker: Any, device: Any, upgrades: bool) -> None:
+    one = broker()
+    own, writer = device(one, "d", clean=False), device(one, "w")
+    own.subscribe("t", 2)
+    for _ in range(10):
+        writer.publish("t", qos=2)
+    ids = [own.message(ack=False).id for _ in range(10)]
+    swallowed = User(one).subscribe("$MQTT.out.>")
+    with StoreClient(one.port) as client:
+        settings = client.api("STREAM.INFO.$MQTT_out")["config"]
+        client.api("STREAM.UPDATE.$MQTT_out", **settings | {"subjects": ["elsewhere"]})
+        for packet_id in ids[:-1]:
+            own.send_ack(PUBREC, packet_id)
+            swallowed.next()
+        assert not upgrades or one.upgrade().returncode == 0
+        client.api("STREAM.UPDATE.$MQTT_out", **settings)
+    own.send_ack(PUBREC, ids[-1])
+    assert [int.from_bytes(own.expect(PUBREL), "big") for _ in ids] == ids
+
+
 def test_mistakes_that_do_not_close_version_4(broker: Any, device: Any) -> None:
     one = broker()
     own = device(one, "d")
