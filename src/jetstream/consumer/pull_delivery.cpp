@@ -201,6 +201,9 @@ std::string PullDelivery::Serve() {
 // Source: reference processWaiting.
 void PullDelivery::CheckRequests(bool at_end) {
   const int64_t now = context_.now();
+  const bool is_at_ack_limit =
+      config_.max_ack_pending > 0 && !acks_.has_again() &&
+      std::cmp_greater_equal(acks_.pending().size(), config_.max_ack_pending);
   int64_t due = std::numeric_limits<int64_t>::max();
   requests_.RemoveIf([&](PullRequest& request) {
     const bool expired = request.expires_ns != 0 && request.expires_ns <= now;
@@ -208,7 +211,11 @@ void PullDelivery::CheckRequests(bool at_end) {
       TimeOut(request);
       return true;
     }
-    if (at_end && request.no_wait && (request.expires_ns == 0 || request.delivered > 0)) {
+    // Its client may hold back the acks until the request ends.
+    const bool is_stuck =
+        is_at_ack_limit && request.next_heartbeat_ns != 0 && request.next_heartbeat_ns <= now;
+    if ((at_end || is_stuck) && request.no_wait &&
+        (request.expires_ns == 0 || request.delivered > 0)) {
       consumer_.SendStatus(request.reply, "404 No Messages");
       return true;
     }
@@ -266,11 +273,9 @@ void PullDelivery::TimeOut(const PullRequest& request) {
   consumer_.Touch();
 }
 
-// Only a delivery can tell whether a request with `no_wait` has got all that there is. But at
-// max_ack_pending, its client may hold back the acks until the request ends.
+// Only a delivery can tell whether a request with `no_wait` has got all that there is.
 void PullDelivery::OnRequestTimer() {
-  CheckRequests(config_.max_ack_pending > 0 && !acks_.has_again() &&
-                std::cmp_greater_equal(acks_.pending().size(), config_.max_ack_pending));
+  CheckRequests(false);
   consumer_.WantDelivery();
 }
 

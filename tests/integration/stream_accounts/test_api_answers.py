@@ -42,6 +42,10 @@ def test_no_wait_ends_at_the_ack_limit_when_a_heartbeat_is_due(client):
     answers = [client.next(queue, lambda one: one.status != "100 Idle Heartbeat") for _ in range(3)]
     assert (answers[1].sequence, answers[2].status) == (2, "404 No Messages")
     assert client.once("$JS.API.CONSUMER.MSG.NEXT.S.c", request).status == "100 Idle Heartbeat"
+    for name in "defg":
+        client.add_consumer("S", name, max_ack_pending=2)
+        without = {"batch": 9, "no_wait": True, "expires": SECOND_NS // 10}
+        assert client.once("$JS.API.CONSUMER.MSG.NEXT.S." + name, without).status == "408 Request Timeout"
 
 
 def test_a_pause_returns_its_time_in_any_year(client):
