@@ -207,7 +207,7 @@ std::string CureForMissing(const std::string& names, const std::string& request)
 
 // Empty: the replica's error says what is wrong, or passes by itself.
 std::string CureFor(Cluster& cluster, const Assignment& stream) {
-  const std::string request = "$JS.API.STREAM.RESCUE." + stream.key.name;
+  const std::string request = "$JS.API.STREAM.RESCUE." + stream.key.name + " in its account";
   const bool lacks_only_copy = stream.Servers().size() == 1 && stream.peers.front().started &&
                                !stream.in_memory() &&
                                cluster.replicas().Find(stream.key) == nullptr;
@@ -258,7 +258,8 @@ std::string MetaError(Cluster& cluster) {
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
   if (meta.leader() == 0) {
     return "JetStream has not established contact with a meta leader" +
-           CureForMissing(MissingVoters(cluster, voters), "$JS.API.META.RESCUE");
+           CureForMissing(MissingVoters(cluster, voters),
+                          "$JS.API.META.RESCUE in the system account");
   }
   const note::Status* const leader = cluster.servers().StatusOf(meta.leader());
   const bool has_place = (leader != nullptr && !leader->lets_all_vote && voters.size() >= 5) ||

@@ -30,9 +30,11 @@ def test_five_pods_become_three_and_five_again(new_cluster):
         cluster.system.change("SERVER.REMOVE", peer=member.name)
     for name in ("ONE", "WAITS", "TWO"):
         wait_until_lost(app, name)
+    restore = app.try_api("STREAM.RESTORE.ONE", config={"name": "ONE"}, state={})
+    assert restore["error"]["description"].endswith("nats stream rm --force ONE")
 
     # Only the server that holds the rest of a stream fails its probe.
-    wait_for(lambda: "send $JS.API.STREAM.RESCUE.THREE to go on" in keeper.get("/healthz").body, "the cure")
+    wait_for(lambda: "send $JS.API.STREAM.RESCUE.THREE in its account" in keeper.get("/healthz").body, "the cure")
     first = cluster.members[0]
     first.end()
     first.start()
