@@ -122,9 +122,10 @@ void ReadBlock(std::string block) {
   }
 }
 
-void CheckIndex(const std::optional<archive::StreamState>& state) {
+void CheckIndex(const std::optional<archive::StreamState>& state, bool may_count_fewer) {
   if (!state) return;
-  CHECK(state->CountUpTo(state->last_sequence) == state->messages);
+  const uint64_t listed = state->CountUpTo(state->last_sequence);
+  CHECK(may_count_fewer ? state->messages <= listed : state->messages == listed);
   for (const auto& [first, last] : state->ranges) {
     CHECK(first > 0 && first <= last && !state->IsRemoved(first) && !state->IsRemoved(last));
   }
@@ -144,12 +145,13 @@ void ReadSources(std::string_view text) {
 
 void ReadIndex(std::string text) {
   ReadSources(text);
-  CheckIndex(archive::ReadBlockState(text));
+  // Version 1 keeps its own count if its list of removals is cut short.
+  CheckIndex(archive::ReadBlockState(text), text.size() > 1 && text[1] == 1);
   archive::HighwayHash hash(archive::KeyFromName("S"));
   hash.Add(text);
   const uint64_t checksum = hash.Finish();
   text.append(reinterpret_cast<const char*>(&checksum), sizeof checksum);
-  CheckIndex(archive::ReadStreamState("S", text));
+  CheckIndex(archive::ReadStreamState("S", text), false);
 
   StreamConfig config;
   config.name = "S";
