@@ -35,7 +35,11 @@ void Mesh::State::Import(handover::Reader& in) {
   audit_.Import(fields);
   readiness_.Import(fields);
   stream_host_.Import(fields);
-  core_.dialer().ImportAddresses(fields);
+  if (fields.more()) return core_.dialer().ImportAddresses(fields);
+  // 0.2.0 keeps no results of look-ups, and exempts all these links from a new password.
+  for (const auto& [id, link] : core_.links().all()) {
+    if (link.configured) core_.dialer().AssumeAddress(link.url, link.remote.ip);
+  }
 }
 
 void Mesh::State::Resume() {

@@ -101,15 +101,18 @@ def route_ids(one):
     return {route["rid"] for route in one.json("/routez").get("routes") or []}
 
 
-@pytest.mark.parametrize("host", ["127.0.0.1", "localhost"])
-def test_members_that_list_each_other_keep_their_routes(server, host):
-    ports = [free_port() for _ in range(3)]
-    servers = [server("-m", "-1", config=config("mesh", "password", 0, ports, index, host)) for index in range(3)]
-
+def wait_for_listed_routes(servers):
     def is_settled(one):
         routes = one.json("/routez").get("routes") or []
         return len(routes) == 8 and all(route["is_configured"] for route in routes if "account" not in route)
     wait_for(lambda: all(map(is_settled, servers)), servers[0].log)
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "localhost"])
+def test_members_that_list_each_other_keep_their_routes(server, host):
+    ports = [free_port() for _ in range(3)]
+    servers = [server("-m", "-1", config=config("mesh", "password", 0, ports, index, host)) for index in range(3)]
+    wait_for_listed_routes(servers)
     upgrade(servers[0])
     before = [route_ids(one) for one in servers]
     for index, one in enumerate(servers):
