@@ -6,6 +6,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
   release_programs = {
     'single-server': ['test_release_changes.py', 'single_server'],
     'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],
+    'logins': ['test_release_logins.py', 'test'],
   }
   if has_replication
     release_programs += {'stream-shards': ['test_release_shards.py', 'test'], 'queues': ['test_release_queues.py', 'test']}
