@@ -26,8 +26,8 @@ bool IsWantedOnlyBy(uint64_t link, const subject::MatchResult& match) {
          match.crossings == 0 && std::ranges::all_of(match.leaves, is_its);
 }
 
-// A stored copy crosses only if its message may, unless the publisher's own streams are behind the
-// link. A message that waits for its PUBREL is of no use to other streams.
+// A stored copy of a denied message does not cross, unless the publisher's own streams are behind
+// the link. A message that waits for its PUBREL is of no use to other streams.
 bool MaySendMqttWrite(const leaf::Rules& rules, const Message& message) {
   const bool is_copy = subject::IsMqttCopy(message.subject);
   if (!is_copy && !message.subject.starts_with("$MQTT.qos2.in.")) return true;
@@ -35,7 +35,7 @@ bool MaySendMqttWrite(const leaf::Rules& rules, const Message& message) {
   if (!message.reply.empty() && (!tag || tag->is_local == 0)) return true;
   if (!is_copy) return false;
   const std::string_view own = message.subject.substr(message.subject.find("msgs.") + 5);
-  return !own.empty() && rules.Sends(own);
+  return !own.empty() && !rules.DeniesSending(own);
 }
 
 }  // namespace
