@@ -156,6 +156,15 @@ def test_no_stored_copy_of_a_denied_message_crosses_a_link(node, device, key):
         assert message.body != b"secret", message
 
 
+def test_a_link_that_allows_the_copies_needs_no_permission_for_their_topics(node, device):
+    top = with_streams({"A": ""})
+    hub = node("hub", top.replace("password: p", 'password: p, permissions: {publish: [probe, "$MQTT.>"]}'))
+    reader = device(hub, "r", **login("a"))
+    reader.subscribe("t", 1)
+    device(node("leaf", top, hub), "w", **login("a")).publish("t", qos=1)
+    assert reader.message().topic == "t"
+
+
 def test_a_leaf_without_a_store_keeps_a_denied_topic_for_its_own_devices(node, device):
     top = with_streams({"A": ""})
     leaf = node("leaf", top, node("hub", top), has_store=False, keys='deny_exports: "t.*"')
