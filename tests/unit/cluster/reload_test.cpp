@@ -1,4 +1,6 @@
 // A changed configuration: transcripts 26, 27, 29, 35 and 37.
+#include <algorithm>
+
 #include <gtest/gtest.h>
 
 #include "script.h"
@@ -166,8 +168,10 @@ TEST(Reload, ANewPasswordKeepsAListedPeerOnlyFromItsAddress) {
     a.Take();
     a.Reload(with("new"));
     const Lines lines = a.TakeActions();
-    EXPECT_FALSE(Has(lines, "#1 close Route Removed"));
-    EXPECT_EQ(Has(lines, "#1 close Authentication Failure"), host != "127.0.0.1") << host;
+    EXPECT_EQ(std::ranges::count(lines, "#1 close Route Removed"), 0);
+    EXPECT_EQ(std::ranges::count(lines, "#1 close Authentication Failure"),
+              host == "127.0.0.1" ? 0 : 1)
+        << host;
   }
 }
 
