@@ -10,7 +10,7 @@
 
 #include "base/unique_fd.h"
 
-struct addrinfo;
+struct addrinfo;  // NOLINT(readability-identifier-naming): the C library's
 
 namespace martlet::transport {
 
