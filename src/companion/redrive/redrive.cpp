@@ -206,7 +206,7 @@ std::map<std::string, Answer> Run::AskInfos(const std::set<std::string>& streams
 absl::StatusOr<Path> Run::FindPath(const DeadLetter& letter) const {
   constexpr size_t kPathsMax = 4096;
   const Origin& origin = origins_.at(letter.stream);
-  const absl::Status direct = origin.PublishSubject(letter.subject).status();
+  absl::Status direct = origin.PublishSubject(letter.subject).status();
   const auto refuse = [&](const std::string& why) {
     return absl::FailedPreconditionError(absl::StrCat(direct.message(), "; ", why));
   };
