@@ -22,6 +22,14 @@ std::string PassedOn(uint32_t rank, std::string_view queue) {
   return mark + mark + std::string(queue);
 }
 
+// In a PUB a CR belongs to its subject, but between servers it separates fields. The peer would
+// close the connection, or read a subject or a reply that no permission has judged.
+bool PeerWouldMisread(const Message& message) {
+  const auto has_return = [](std::string_view text) { return text.find('\r') != text.npos; };
+  return has_return(message.subject) || has_return(message.reply) ||
+         has_return(message.shown_subject);
+}
+
 }  // namespace
 
 void PeerFanout::AddTarget(RouteKey route, std::string_view queue) {
@@ -81,6 +89,8 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
                              const Source& source, SharedPayload*& shared) {
   if (own_reply_ != nullptr && message.reply.data() == own_reply_) [[unlikely]]
     return SendWithOtherReply(route, queues, message, source, shared);
+  if (PeerWouldMisread(message)) [[unlikely]]
+    return core_.stats.refused.Add(message.count);
   const unsigned shard = subject::ShardOf(route);
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);

@@ -156,3 +156,16 @@ def test_a_cycle_ends_although_its_subject_grows(nodes, own):
         here.publish("t.x")
         east.wait_for_log("the imports of linked servers form a cycle")
         assert here.subjects() == ["t." * count + "x" for count in (1, 3, 5, 7)]
+
+
+def test_a_carriage_return_in_a_subject_reaches_no_other_server(nodes, own):
+    """Over a route, a gateway or a link it would be read as a separator."""
+    shape = SHAPES["gateways"]
+    servers = Network(nodes, shape, [], random.Random(SEED), shape.gateways, late=False).servers
+    publisher = User(servers["east0"], "a")
+    for name in ("east1", "west0", "leaf0"):
+        with User(servers[name], "a").subscribe(f"{name}.*") as subscriber:
+            wait_for_path(publisher, f"{name}.x", subscriber)
+            for subject, reply in (("denied\r", ""), ("x", "\r_R_.x"), ("x", "in\r.2"), ("last", "")):
+                publisher.publish(f"{name}.{subject}", reply=reply)
+            assert subscriber.next().subject == f"{name}.last"
