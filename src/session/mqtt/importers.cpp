@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "accounts/stream_access.h"
 #include "delivery/service_imports.h"
 #include "mqtt/topic.h"
 #include "session/mqtt/mqtt_limits.h"
@@ -40,6 +41,17 @@ Importers::Streams Importers::StreamsOf(AccountId account) {
 
 bool Importers::Listens(AccountId account) {
   return bus_.HasInterest(account, kAnyCopy, kAllCopies);
+}
+
+// Every member that has had a session of the account, or sweeps its records, listens for its
+// connects, whatever becomes of the leaders.
+bool Importers::MayLackLeader(AccountId account) {
+  const Options& options = *context_.options;
+  if (options.cluster.port == 0 || !options.jetstream.enabled || silent_.contains(account))
+    return false;
+  const accounts::Version* const version = context_.versions.Find(account);
+  return version != nullptr && accounts::StreamLimits(*version, options) != nullptr &&
+         bus_.HasClusterInterest(account, "$MQTT.JSA.x.CONNECT.x.x", "$MQTT.JSA.*.CONNECT.");
 }
 
 bool Importers::HasAny(AccountId account) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/container/flat_hash_set.h>
 
 #include "accounts/link.h"
 #include "session/mqtt/mqtt_bus.h"
@@ -40,8 +41,14 @@ class Importers {
   Streams StreamsOf(AccountId account);
   /// Whether its stream of messages has a subscription now.
   bool Listens(AccountId account);
+  /// For an account whose stream this shard has not seen in the cluster: whether that may only be
+  /// electing a leader.
+  bool MayLackLeader(AccountId account);
   /// Its stream has not answered, so it gets no copies while that has no subscription.
-  void OnSilent(AccountId account) { with_streams_.erase(account); }
+  void OnSilent(AccountId account) {
+    with_streams_.erase(account);
+    silent_.insert(account);
+  }
   void OnAccountsChanged() {
     by_exporter_.clear();
     is_indexed_ = false;
@@ -63,6 +70,7 @@ class Importers {
   bool is_indexed_ = false;
   absl::flat_hash_map<AccountId, std::unique_ptr<subject::FilterTree<Importer>>> by_exporter_;
   absl::flat_hash_map<AccountId, Streams> with_streams_;
+  absl::flat_hash_set<AccountId> silent_;
 };
 
 }  // namespace martlet::session

@@ -127,7 +127,11 @@ void StoreImportedCopies(const Publication& message, std::string_view headers, S
   MqttService& service = writes.account().service();
   Importers& importers = service.importers();
   for (const Importers::Copy& copy : importers.CopiesOf(writes.account().id(), message.subject)) {
-    const Importers::Streams streams = importers.StreamsOf(copy.account);
+    Importers::Streams streams = importers.StreamsOf(copy.account);
+    if (streams != Importers::Streams::kInCluster && importers.MayLackLeader(copy.account) &&
+        service.AccountOf(copy.account).has_local_streams()) {
+      streams = Importers::Streams::kInCluster;
+    }
     const bool is_remote = streams == Importers::Streams::kRemote;
     if (streams == Importers::Streams::kNone || (is_remote && only_in_cluster)) continue;
     const MqttAccount& importer = service.AccountOf(copy.account);

@@ -13,6 +13,8 @@ from roaming_devices import Traffic
 from tcp_relay import Relay
 
 APP = {"user": "app", "password": "app"}
+IMPORTING = accounts('jetstream: enabled, exports: [{service: "t.*"}]').replace(
+    "OTHER {", 'OTHER { imports: [{service: {account: APP, subject: "t.*"}}],')
 
 
 @pytest.fixture
@@ -151,9 +153,7 @@ def test_a_session_that_leaves_a_frozen_server_gets_its_messages_before_the_ack_
 @pytest.mark.parametrize("user", ["app", "other"])
 def test_no_message_overtakes_those_that_a_frozen_leader_has_swallowed(cluster, device, user):
     """The user `other` publishes through an import."""
-    tenants = accounts('jetstream: enabled, exports: [{service: "t.*"}]').replace(
-        "OTHER {", 'OTHER { imports: [{service: {account: APP, subject: "t.*"}}],')
-    three = cluster("js_api_timeout: 12s", tenants)  # so that the election is over before anything is repeated
+    three = cluster("js_api_timeout: 12s", IMPORTING)  # so that the election is over before anything is repeated
     frozen, near, far = three.members
     writers = {qos: device(near, f"w{qos}", user=user, password=user) for qos in (1, 2)}
     holder = device(near, "holder", clean=False, user=user, password=user)
@@ -191,6 +191,26 @@ def test_no_message_overtakes_those_that_a_frozen_leader_has_swallowed(cluster, 
     for topic in ("t/1", "t/2", "t/held"):
         numbers = [int(payload) for own, payload in first_arrivals if own == topic]
         expect_delivery(numbers == list(range(9)), f"{topic}: {numbers}")
+
+
+def test_the_first_copy_for_an_importer_waits_for_its_leader(cluster, device):
+    three = cluster("js_api_timeout: 12s, stream_replicas: 1", IMPORTING)
+    device(three.members[0], "creates the streams", clean=False, **APP).disconnect()
+    holder = three.leader("$MQTT_msgs")
+    near = three.others(holder)[0]
+    absent = device(near, "absent", clean=False, **APP)
+    absent.subscribe("t/+", 1)
+    absent.disconnect()
+    watcher = User(near, "app", **{"pass": "app"}).subscribe("t.x")
+    writer = device(near, "w", clean=False, user="other", password="other")
+    holder.kill()
+    wait_for(lambda: working_routes(near) <= ROUTES_PER_PEER, "the routes have closed")
+    packet_id = writer.send_publish("t/x", b"first", 1)
+    watcher.next()
+    three.revive()
+    writer.expect_ack(PUBACK, packet_id)
+    writer.publish("t/x", b"second", 1)
+    assert device(near, "absent", clean=False, **APP).message().payload == b"first"
 
 
 def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
