@@ -167,6 +167,7 @@ void ConsumerFeed::Reset() {
         if (info.undelivered + info.unacknowledged == 0) EndRepeats();
         if (is_caught_up_) return;
         is_caught_up_ = info.undelivered + info.unacknowledged == 0;
+        feeds_.sender().OnSettled(*this);
         feeds_.OnProgress();
       });
 }
@@ -252,6 +253,7 @@ void ConsumerFeed::OnPushed(const mqtt::DeliveryInfo& at, const BusMessage& mess
     if (at.pending == 0 && !std::exchange(is_caught_up_, true)) feeds_.OnProgress();
   } else if (Offer(at, message, is_new)) {
     position_.Take(at);
+    is_caught_up_ |= at.pending == 0;
     if (may_repeat_ &&
         (at.sequence >= *sent_ || at.pending == 0 ||
          ++repeats_ >= mqtt_limits::MaxAckPending(*feeds_.account().context().options)))
@@ -352,6 +354,13 @@ void ConsumerFeed::KeepAlive(uint64_t sequence, uint64_t delivery) {
 uint64_t ConsumerFeed::settled_sequence() const {
   return std::min(position_.last_sequence,
                   unconfirmed_.empty() ? UINT64_MAX : unconfirmed_.begin()->first - 1);
+}
+
+// A message that was acknowledged before earlier ones may have left the stream, and then no
+// delivery reaches its sequence.
+bool ConsumerFeed::IsSettled(uint64_t sequence) const {
+  return settled_sequence() >= sequence ||
+         (is_caught_up_ && position_.can_reset && unconfirmed_.empty());
 }
 
 void ConsumerFeed::Export(handover::Writer& out) const {

@@ -60,6 +60,8 @@ class ConsumerFeed {
   void KeepAlive(uint64_t sequence, uint64_t delivery);
   /// The consumer has confirmed the acks of this message and of all before it.
   uint64_t settled_sequence() const;
+  /// Whether no reset can bring back this message, which some connection has sent.
+  bool IsSettled(uint64_t sequence) const;
   std::string AckSubject(uint64_t sequence, uint64_t delivery) const;
 
   const std::string& key() const { return key_; }

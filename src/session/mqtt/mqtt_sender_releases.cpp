@@ -176,7 +176,7 @@ void MqttSender::DeleteReleases() {
   std::erase_if(completed_, [this](uint16_t packet_id) {
     const InFlight& message = in_flight_.find(packet_id)->second;
     if (message.releases == nullptr ||
-        (message.feed != nullptr && message.feed->settled_sequence() < message.sequence)) {
+        (message.feed != nullptr && !message.feed->IsSettled(message.sequence))) {
       return false;
     }
     const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {

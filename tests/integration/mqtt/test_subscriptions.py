@@ -194,6 +194,21 @@ def test_pubrels_keep_their_order_when_releases_are_lost(broker: Any, device: An
     assert [int.from_bytes(own.expect(PUBREL), "big") for _ in ids] == ids
 
 
+def test_the_release_of_a_message_that_has_left_the_stream_is_deleted(broker: Any, device: Any) -> None:
+    one = broker("ack_wait: 1h")
+    own, writer = device(one, "d", clean=False), device(one, "w")
+    own.subscribe("t", 2)
+    for _ in range(2):
+        writer.publish("t", qos=2)
+    first, second = own.message(ack=False), own.message()
+    wait_for_state(one, "msgs", messages=1)
+    own = device(one, "d", clean=False)
+    own.expect_ack(PUBREL, second.id)
+    own.send_ack(PUBCOMP, second.id)
+    assert own.message().id == first.id
+    wait_for_state(one, "out", messages=0)
+
+
 def test_mistakes_that_do_not_close_version_4(broker: Any, device: Any) -> None:
     one = broker()
     own = device(one, "d")
