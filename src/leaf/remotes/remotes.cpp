@@ -82,11 +82,17 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
     const bool waits = options.cluster.port != 0 && remote.is_of_system_account;
     uint64_t delay_ms = waits ? kSystemAccountDelayMs : 0;
     // The hub may be the same, and would take the rest of its own interest for a loop.
-    if (unlinked.contains(base::LocalAccountOf(wanted))) delay_ms += reconnect_ms_;
+    if (unlinked.contains(base::LocalAccountOf(wanted))) {
+      delay_ms += reconnect_ms_;
+      if (!known) replacements_.insert(id);
+    }
     Update(remote, wanted, delay_ms, now_ms, out);
   }
   for (const auto& [key, id] : left) {
-    Disable(remotes_.at(id), out);
+    Remote& removed = remotes_.at(id);
+    if (removed.link != 0) removed_links_[removed.link] = base::LocalAccountOf(*removed.options);
+    Disable(removed, out);
+    replacements_.erase(id);
     remotes_.erase(id);
   }
   OnTimer(now_ms, out);
@@ -161,7 +167,17 @@ void Remotes::Stop(Actions& out) {
 // Attempts ---------------------------------------------------------------------------------------
 
 void Remotes::OnTimer(uint64_t now_ms, Actions& out) {
-  while (const auto id = attempts_.TakeDue(now_ms)) Try(remotes_.at(*id), out);
+  while (const auto id = attempts_.TakeDue(now_ms)) {
+    Remote& remote = remotes_.at(*id);
+    const auto is_of_account = [&](const auto& link) {
+      return link.second == base::LocalAccountOf(*remote.options);
+    };
+    if (std::ranges::any_of(removed_links_, is_of_account)) {
+      Wait(remote, now_ms + reconnect_ms_);
+    } else {
+      Try(remote, out);
+    }
+  }
   while (const auto id = migrations_.TakeDue(now_ms)) SetBarsLeaders(remotes_.at(*id), true, out);
 }
 
@@ -309,6 +325,7 @@ void Remotes::On(const UrlsCame& event, Actions& out) {
 }
 
 void Remotes::On(const LinkClosed& event, uint64_t now_ms) {
+  removed_links_.erase(event.link);
   if (event.remote == 0) return accepted_.OnClosed(event.link);
   Remote* const remote = Find(event.remote);
   if (remote == nullptr || remote->link != event.link) return;
@@ -322,7 +339,10 @@ void Remotes::On(const LinkClosed& event, uint64_t now_ms) {
   remote->failures = 0;
   // Two servers that found their loop at the same moment would do so again and again.
   const uint64_t jitter_ms = event.refusal == Refusal::kLoop ? Jitter() : 0;
-  Wait(*remote, now_ms + reconnect_ms_ + DelayMsAfter(event.refusal) + jitter_ms);
+  // A busy hub may still have had the replaced link. A real loop shows again at the next attempt.
+  const bool is_doubtful = replacements_.erase(remote->id) != 0 && event.refusal == Refusal::kLoop;
+  Wait(*remote,
+       now_ms + reconnect_ms_ + (is_doubtful ? 0 : DelayMsAfter(event.refusal)) + jitter_ms);
   // A link that comes back at the first attempt moves no leader.
   if (!was_up || event.refusal != Refusal::kNone) PlanMigration(*remote);
 }

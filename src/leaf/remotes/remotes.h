@@ -130,6 +130,9 @@ class Remotes {
   cluster::Alarms<RemoteId> attempts_;
   cluster::Alarms<RemoteId> migrations_;
   std::map<std::string, int> barred_;  // remotes that bar leaders, by account
+  // Links of removed remotes that have not ended yet, with their accounts.
+  std::map<uint64_t, std::string> removed_links_;
+  std::set<RemoteId> replacements_;  // of such remotes, until their first link ends
   AcceptedLinks accepted_;
   RemoteId last_remote_ = 0;
   cluster::DialId last_dial_ = 0;

@@ -288,7 +288,7 @@ TEST_F(RemotesTest, AReloadLeavesAnUnchangedRemoteAloneAndTellsItsNewPlace) {
   EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
 }
 
-TEST_F(RemotesTest, OneThatReplacesALinkOfItsAccountWaitsAsForAReconnect) {
+TEST_F(RemotesTest, OneThatReplacesALinkOfItsAccountWaitsForItsEnd) {
   options_.leafnodes.reconnect = std::chrono::seconds(2);
   Configure();
   Connect();
@@ -299,7 +299,16 @@ TEST_F(RemotesTest, OneThatReplacesALinkOfItsAccountWaitsAsForAReconnect) {
   remote().account = "OTHER";
   EXPECT_EQ(Configure(), (Lines{"close 1", "connect 10.0.0.3"}));
   EXPECT_EQ(delay_ms(), 2000U);
+  EXPECT_EQ(AtNextTimer(), Lines{});
+  Lose();
   EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
+  Connect();
+  Lose(Refusal::kLoop);  // the hub may still have had the old link
+  EXPECT_LT(delay_ms(), 4000U);
+  EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
+  Connect();
+  Lose(Refusal::kLoop);
+  EXPECT_GE(delay_ms(), 32'000U);
 }
 
 TEST_F(RemotesTest, OneThatIsEnabledAgainWaitsForTheEndOfItsOldLink) {
