@@ -45,16 +45,16 @@ ServerId FindNamedPeer(const ApiRequest& request, ApiAnswer& answer) {
   return 0;
 }
 
-// Where one server holds all streams of its cluster, no other can take one.
+// Where one server holds all streams of its cluster, no other can take one. In all other cases it
+// answers as a single server does.
 ApiError RefuseOnlyPeer(const ApiRequest& request) {
   const Settings& settings = request.context.settings;
-  if (settings.cluster_name.empty() ||
-      (settings.has_uplinks && settings.cluster_name == settings.server_name))
-    return {10010, "JetStream clustering support required", 503};
+  const bool is_alone = settings.cluster_name.empty() ||
+                        (settings.has_uplinks && settings.cluster_name == settings.server_name);
   PeerRequest wanted;
-  if (ApiError error = ReadPeer(request, wanted)) return error;
-  if (request.context.stream == nullptr) return StreamNotFound();
-  if (!wanted.Names(settings.server_name)) return {10040, "peer not a member"};
+  if (is_alone || request.context.stream == nullptr || ReadPeer(request, wanted) ||
+      !wanted.Names(settings.server_name))
+    return {10010, "JetStream clustering support required", 503};
   return {10075, "peer remap failed", 503};
 }
 

@@ -117,6 +117,6 @@ def test_all_pods_stop_and_return_under_another_cluster_name(new_cluster):
 def test_the_only_peer_of_a_cluster_without_replicas_stays(new_cluster):
     cluster = new_cluster([{}, {"jetstream": None}])
     cluster.app.add_stream("S", 1)
-    for stream, peer, code in (("S", "n1", 10075), ("S", "n2", 10040), ("T", "n1", 10059), ("S", "", 10003)):
+    for stream, peer, code in (("S", "n1", 10075), ("S", "n2", 10010), ("T", "n1", 10010), ("S", "", 10010)):
         assert error_code(cluster.app.try_api("STREAM.PEER.REMOVE." + stream, peer=peer)) == code
     assert cluster.app.put("S.a") == 1
