@@ -50,7 +50,7 @@ char* AppendNumber(char* at, uint64_t number) {
 }
 
 char* AppendText(char* at, std::string_view text) {
-  std::memcpy(at, text.data(), text.size());
+  if (!text.empty()) std::memcpy(at, text.data(), text.size());
   return at + text.size();
 }
 
