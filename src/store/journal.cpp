@@ -196,7 +196,7 @@ bool Journal::WriteWaiting() {
   const std::string error = disk_.error();
   const int error_number = disk_.error_number();
   // Changes that were not urgent count as committed, and now only their files can have them.
-  (void)late_writes_.WriteAll(disk_);
+  if (!late_writes_.WriteAll(disk_)) needs_replay_ = true;
   disk_.SetError(error, error_number);
   return false;
 }

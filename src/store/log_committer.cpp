@@ -13,6 +13,13 @@
 #include "store/record.h"
 
 namespace martlet::store {
+namespace {
+
+// A commit whose writes fail halfway stays so when the journal drops it. In this order, no removal
+// gets into a file without the message that caused it, such as the new value of a key.
+void SortNewestFirst(std::vector<uint64_t>& blocks) { std::sort(blocks.rbegin(), blocks.rend()); }
+
+}  // namespace
 
 void LogCommitter::OnLoaded(uint64_t reached) {
   reached_ = reached;
@@ -146,6 +153,7 @@ bool LogCommitter::Apply(bool durable) {
 
 bool LogCommitter::PostponeWrites() {
   if (must_write_) return false;
+  if (needs_journal_) SortNewestFirst(changed_);
   for (const uint64_t first : changed_) {
     const LogBlock* const block = blocks_.Find(first);
     if (block == nullptr) continue;
@@ -176,6 +184,7 @@ bool LogCommitter::StageIn(BackgroundCommit& commit) {
   CHECK(!has_background());
   const size_t bytes = UncommittedBytes();
   if (late_bytes_ + bytes > SmallBytes() && !WriteLate(/*with_changed=*/true)) return false;
+  if (needs_journal_) SortNewestFirst(changed_);
   for (const uint64_t first : changed_) {
     const LogBlock& block = *blocks_.Find(first);
     if (!files_->StageIn(commit, first, block.committed_bytes(), block.uncommitted(),
@@ -239,8 +248,7 @@ bool LogCommitter::WriteLate(bool with_changed) {
 
 bool LogCommitter::WriteChanges() {
   if (!WriteLate()) return false;
-  // The newest first: if a write fails, no removal is in a file without the message that caused it.
-  if (needs_journal_) std::sort(changed_.rbegin(), changed_.rend());
+  if (needs_journal_) SortNewestFirst(changed_);
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
     return block == nullptr ||
