@@ -4,6 +4,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import threading
@@ -18,6 +19,8 @@ SKIPPED = 77  # the exit status
 SAMPLE_SECONDS = 0.25
 IDLE_SHARE = 0.1  # of the CPUs' time; above it another program starts
 JOBS_MAX = 16  # each starts several servers
+PARTS = 3
+HEAVY = "heavy"  # the tag of pytest and GoogleTest programs that run in PARTS parts, to stay far from the timeout
 SHOWN_LINES = 150  # of a program that has failed; its log has all
 
 
@@ -67,7 +70,22 @@ def load(build: str) -> list[Program]:
             test["name"], suite, test["cmd"], test["env"], test["workdir"] or build, tags,
             test["timeout"] * LONG_TIMEOUT_FACTOR if suite == "long" else TIMEOUT_SECONDS,
             test["priority"], test["is_parallel"], test["protocol"] == "gtest"))
-    return programs
+    return [part for program in programs for part in split(program)]
+
+
+def split(program: Program) -> list[Program]:
+    if HEAVY not in program.tags:
+        return [program]
+    parts = []
+    for index in range(PARTS):
+        name = re.sub(r"(-io_uring|-epoll)?$", rf"-{index + 1}\1", program.name, count=1)
+        if program.is_gtest:
+            shard = {"GTEST_TOTAL_SHARDS": str(PARTS), "GTEST_SHARD_INDEX": str(index)}
+            parts.append(dataclasses.replace(program, name=name, environment={**program.environment, **shard}))
+        else:
+            command = [*program.command, f"--part={index + 1}/{PARTS}"]
+            parts.append(dataclasses.replace(program, name=name, command=command))
+    return parts
 
 
 class IdleMeter:

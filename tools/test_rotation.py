@@ -4,11 +4,10 @@ import itertools
 import random
 from collections.abc import Sequence
 
-from test_programs import Program
+from test_programs import HEAVY, PARTS, Program
 
 BACKENDS = ("io_uring", "epoll")
 SANITIZERS = ("asan", "tsan")
-PARTS = 3
 COUNT = len(BACKENDS) * len(SANITIZERS) * PARTS
 # The suites of which a run takes one part.
 DIVIDED_IF_SHORT = ("integration",)
@@ -17,7 +16,7 @@ DIVIDED_WITH_SANITIZER = ("transcripts",)
 ALWAYS = "always"  # the tag of programs that the release build runs in every rotation, on all their backends
 ROTATED = "rotated"  # the tag of programs that are divided although their suite is not
 SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
-SANITIZED_PARTS = 5  # of the suite integration; the seed chooses one
+SANITIZED_PARTS = 8  # of the suite integration; the seed chooses one
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,8 +58,9 @@ class Rotation:
             elif suite in divided:
                 in_turns += members
             else:
-                chosen += [one for one in members if ROTATED not in one.tags]
-                in_turns += [one for one in members if ROTATED in one.tags]
+                tag = HEAVY if sanitized else ROTATED
+                chosen += [one for one in members if tag not in one.tags]
+                in_turns += [one for one in members if tag in one.tags]
         return chosen + in_turns[self.part::PARTS]
 
     def _with_second_backend(self, chosen: Sequence[Program], programs: Sequence[Program]) -> list[Program]:

@@ -10,6 +10,7 @@ end is told of a file as it stands.
 """
 import collections
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -139,7 +140,9 @@ def main():
     tidy, folder, depth, *files = sys.argv[1:]
     checker = Checker(tidy, folder, depth == "deep")
     checker.copy_settings()
-    groups = checker.groups(files)
+    # Batches end at each `--`, so that what is known of one set of files does not depend on the others.
+    sets = (names for is_end, names in itertools.groupby(files, "--".__eq__) if not is_end)
+    groups = sorted((group for names in sets for group in checker.groups(names)), key=len, reverse=True)
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return 1 if any(list(pool.map(checker.check, groups))) else 0
 

@@ -1,4 +1,4 @@
-"""Of the C++ files given as arguments, prints those that changed since the last release, and the rotation's folders."""
+"""Of the C++ files given, prints those that changed since the last release, `--`, and the rotation's folders."""
 import os
 import re
 import sys
@@ -29,8 +29,8 @@ def select(includes: Mapping[str, Collection[str]], changed: Collection[str] | N
         return sorted(includes)
     chosen = includes.keys() & changed
     chosen |= {includer(name, includes) for name in chosen if name.endswith(".h")}
-    chosen |= {name for name in includes if zlib.crc32(os.path.dirname(name).encode()) % COUNT == rotation}
-    return sorted(chosen)
+    in_turn = {name for name in includes if zlib.crc32(os.path.dirname(name).encode()) % COUNT == rotation}
+    return [*sorted(chosen), "--", *sorted(in_turn - chosen)]
 
 
 if __name__ == "__main__":

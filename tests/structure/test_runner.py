@@ -1,4 +1,5 @@
 """tools/test: what fails a run, what is retried, deadlines, and the rotations."""
+import dataclasses
 import os
 import pathlib
 import re
@@ -120,6 +121,17 @@ def test_one(one):
     assert status == 1 and "cases: the server died" in output and output.endswith("1 passed, 1 failed, 0 skipped\n")
 
 
+def test_the_parts_of_a_heavy_program_run_each_case_once(run, cases, tmp_path):
+    whole = cases(f"""
+@pytest.mark.parametrize("name", "abcde")
+def test_one(name):
+    open("{tmp_path}/" + name, "x").close()
+""")
+    parts = test_programs.split(dataclasses.replace(whole, name="cases-epoll", tags=[test_programs.HEAVY]))
+    assert [one.name for one in parts] == ["cases-1-epoll", "cases-2-epoll", "cases-3-epoll"]
+    assert run(*parts)[1].endswith("5 passed, 0 failed, 0 skipped\n")
+
+
 def test_a_rotation_drops_only_cases_that_exist_on_its_backend_too(run, cases):
     _, output = run(cases("""
 def test_both(backend):
@@ -213,7 +225,7 @@ def test_every_rotation_checks_that_data_is_safe(programs, number):
 def test_clang_tidy_sees_all_changes_in_each_rotation_and_the_rest_in_one():
     includes = {"src/a/inner.h": [], "src/a/outer.h": ["a/inner.h"], "src/b/user.cpp": ["a/outer.h"],
                 "src/c/new.cpp": [], "src/d/old.cpp": []}
-    chosen = [set(select(includes, ["src/a/inner.h", "src/c/new.cpp", "README.md"], n)) for n in range(COUNT)]
-    assert set.intersection(*chosen) == {"src/a/inner.h", "src/b/user.cpp", "src/c/new.cpp"}
-    assert set.union(*chosen) == set(includes)
+    chosen = [select(includes, ["src/a/inner.h", "src/c/new.cpp", "README.md"], n) for n in range(COUNT)]
+    assert all(one[:4] == ["src/a/inner.h", "src/b/user.cpp", "src/c/new.cpp", "--"] for one in chosen)
+    assert set().union(*chosen) == {*includes, "--"}
     assert select(includes, None, 0) == select(includes, [".clang-tidy"], 0) == sorted(includes)

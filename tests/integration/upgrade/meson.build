@@ -11,7 +11,8 @@ upgrade_files += {'tls': 'test_kept_tls.py', 'mqtt-ports': 'test_kept_mqtt_ports
 foreach name, file : upgrade_files
   test('upgrade-' + name, python3, args: pytest + upgrade_backends + files(file),
     env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
-    depends: is_variable('file_faults') ? [file_faults] : [], suite: 'integration')
+    depends: is_variable('file_faults') ? [file_faults] : [],
+    suite: ['integration'] + (name == 'links' ? ['heavy', 'rotated'] : []))
 endforeach
 if get_option('companion')
   test('upgrade-cluster-command', python3,

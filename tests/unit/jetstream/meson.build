@@ -37,7 +37,7 @@ jetstream_test = executable('jetstream_test',
   link_with: test_data_lib,
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
-test('jetstream', jetstream_test, suite: 'unit', protocol: 'gtest')
+test('jetstream', jetstream_test, suite: ['unit', 'heavy'], protocol: 'gtest')
 test('long-promises', jetstream_test, args: '--gtest_filter=Promises.*',
   env: {'MARTLET_SEED': '1', 'MARTLET_CRASHES': '1000000', 'MARTLET_SECTORS': '12'},
   suite: 'long', protocol: 'gtest', timeout: 3600)

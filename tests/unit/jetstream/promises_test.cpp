@@ -21,9 +21,9 @@ namespace {
 
 // Clients of a stream L with a consumer and of a bucket K. They remember what they were told. Files
 // are tiny, so that a few turns switch the journal and compact blocks.
-class Clients {
+class PromisedClients {
  public:
-  explicit Clients(uint64_t seed, unsigned shards = 1)
+  explicit PromisedClients(uint64_t seed, unsigned shards = 1)
       : disk(seed),
         random(seed * 31),
         world(&disk, {.options = {.shards = shards},
@@ -146,7 +146,7 @@ void CrashRandomly(unsigned shards, uint64_t crashes) {
   // Seed 4956 found a turn that an error had left half written.
   const uint64_t seeds = EnvironmentNumber("MARTLET_CRASHES", crashes) / kCrashesOfSeed;
   for (const uint64_t seed : TestSeeds(seeds, 4950)) {
-    Clients all(seed, shards);
+    PromisedClients all(seed, shards);
     for (uint64_t crash = 0; crash < kCrashesOfSeed; ++crash) {
       const bool has_error = all.random.Below(4) == 0;
       if (has_error) all.disk.FailOnceAfter(all.random.Below(50));
@@ -182,7 +182,7 @@ TEST(Promises, HoldAtEveryCallWithEverySubset) {
   for (int64_t calls = 0; was_cut; ++calls) {
     uint64_t unsynced = 0;
     for (uint64_t subset = 0; subset < uint64_t{1} << std::min(bits, unsynced); ++subset) {
-      Clients all(3);
+      PromisedClients all(3);
       all.disk.FailAfter(calls);
       for (int turn = 0; turn < 10 && !all.disk.is_dead(); ++turn) all.Turn();
       was_cut = all.disk.is_dead();
@@ -203,7 +203,7 @@ TEST(Promises, DamageCostsOnlyItsRecordsAndIsReported) {
   const std::string body(200, 'x');
   for (const uint64_t seed : TestSeeds(Rounds(600U))) {
     SCOPED_TRACE(seed);
-    Clients all(3 * seed + 1);
+    PromisedClients all(3 * seed + 1);
     for (uint64_t i = 0; i < kMessages; ++i) all.world.Ask("L", body);
     all.world.Pass(kSecondNs);
     if (seed % 2 == 0) all.world.Stop();

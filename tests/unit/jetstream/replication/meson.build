@@ -15,11 +15,7 @@ replication_test = executable('replication_test',
   include_directories: include_directories('../../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
-# In one piece it comes close to a program's deadline under a sanitizer.
-foreach name, index : {'replication-1': '0', 'replication-2': '1'}
-  test(name, replication_test, env: {'GTEST_TOTAL_SHARDS': '2', 'GTEST_SHARD_INDEX': index},
-    suite: 'unit', protocol: 'gtest')
-endforeach
+test('replication', replication_test, suite: ['unit', 'heavy'], protocol: 'gtest')
 test('long-replication', replication_test, args: '--gtest_filter=Simulation.Loses*',
   env: {'MARTLET_SEEDS': '100000'}, suite: 'long', protocol: 'gtest', timeout: 14400)
 test('long-work-queue', replication_test, args: '--gtest_filter=WorkQueue.*',
