@@ -26,6 +26,8 @@ class Journal;
 class BlockFiles {
  public:
   static constexpr size_t kBlockBytes = size_t{4} << 20;
+  /// A Write() to one more file syncs them all.
+  static constexpr size_t kOpenMax = 64;
 
   /// `directory` exists. `seed` is unique to this log, so that another log's records inside a
   /// message are never mistaken for its own. A block that reaches `block_bytes` is full.
@@ -35,6 +37,7 @@ class BlockFiles {
   size_t block_bytes() const { return block_bytes_; }
   /// Before the first Stage(). The journal outlives this.
   void set_journal(Journal& journal) { journal_ = &journal; }
+  bool has_journal() const { return journal_ != nullptr; }
 
   /// The seed of all checksums in the log.
   uint32_t seed() const { return seed_; }
@@ -102,7 +105,6 @@ class BlockFiles {
     std::unique_ptr<File> file;
     bool lasting = false;
   };
-  static constexpr size_t kOpenMax = 64;
 
   std::string PathOf(uint64_t block) const;
   std::string SummaryPathOf(uint64_t block) const;

@@ -44,6 +44,7 @@ class LogRecovery {
 
   const LogState& state() const { return index_.state(); }
   bool LoadAll();
+  bool SyncTail();
   void SkipLostEnd();
   LogBlock& AddLoaded(uint64_t first);
   bool LoadSummarized(uint64_t first, std::string& text);
@@ -84,10 +85,18 @@ bool LogRecovery::LoadAll() {
   if (!reached) return false;
   found_.reached = *reached;
   SkipLostEnd();
-  // Consumers are about to see what the last turn has written, to one file or two.
-  for (size_t at = blocks_.size() - std::min<size_t>(blocks_.size(), 2); at < blocks_.size();
-       ++at) {
-    if (!files_.Adopt(blocks_[at].first)) return false;
+  return SyncTail();
+}
+
+// Consumers are about to see what a killed process has written and not synced. A replica, which has
+// no journal and notes no sequence, was cut back to its last sync.
+bool LogRecovery::SyncTail() {
+  constexpr size_t kAlways = 2;
+  const size_t count_max = files_.has_journal() ? BlockFiles::kOpenMax + 1 : kAlways;
+  for (size_t count = 1; count <= std::min(count_max, blocks_.size()); ++count) {
+    const uint64_t first = blocks_[blocks_.size() - count].first;
+    if (!files_.Adopt(first)) return false;
+    if (count >= kAlways && first <= found_.reached) break;
   }
   return true;
 }

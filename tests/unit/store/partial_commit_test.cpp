@@ -1,4 +1,4 @@
-// The journal has a commit, only some of its writes reach their files, and the journal ends.
+// Commits of several blocks that end halfway.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -15,6 +15,7 @@
 namespace martlet::store {
 namespace {
 
+// The journal has a commit, only some of its writes reach their files, and the journal ends.
 // The parameters: the size of the new value, and the room that other logs leave for late writes.
 class PartialCommit : public testing::TestWithParam<std::tuple<size_t, size_t>> {
  protected:
@@ -66,6 +67,34 @@ TEST_P(PartialCommit, KeepsAValueIfTheOldBlockFailsInTheBackground) {
 }
 TEST_P(PartialCommit, KeepsAValueIfTheNewBlockFailsInTheBackground) {
   CommitWithFailing("04.log", true);
+}
+
+TEST(KilledCommit, WhatTheNextStartShowsOutlivesAPowerCut) {
+  for (const uint64_t blocks : {1U, 2U, 3U, 12U}) {
+    SimulatedDisk disk(1);
+    Journal journal(disk, 1);
+    const auto start = [&] {
+      auto log = std::make_unique<MessageLog>(std::make_unique<BlockFiles>(disk, "log", 1), 1);
+      log->UseJournal(journal);
+      EXPECT_FALSE(log->Load().unreadable);
+      return log;
+    };
+    const std::unique_ptr<MessageLog> killed = start();
+    for (const bool syncs : {true, false}) {
+      for (uint64_t i = 0; i < blocks; ++i) {
+        killed->Append("a", "", "", 1);
+        killed->EndBlock(0);
+        killed->Append("a", "", "", 1);
+      }
+      ASSERT_TRUE(killed->Commit(syncs));
+      if (syncs) killed->SaveReached();
+    }
+    const int64_t before = disk.syncs();
+    EXPECT_EQ(start()->state().messages, 4 * blocks);
+    EXPECT_LE(static_cast<uint64_t>(disk.syncs() - before), 2 * (blocks + 1));
+    disk.Crash([] { return false; });
+    EXPECT_EQ(start()->state().messages, 4 * blocks);
+  }
 }
 
 }  // namespace
