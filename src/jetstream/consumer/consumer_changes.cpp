@@ -1,8 +1,11 @@
 // The requests that change a consumer: update and reset.
+#include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/consumer/key_list.h"
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
@@ -24,6 +27,36 @@ struct ResetBody {
     field("any_policy", self.any_policy);
   }
 };
+
+// Adds a lease for each message with a key that is pending in the record, and has left the stream.
+QueueRecord WithLeasesForRemoved(const ConsumerRecord& record, const ConsumerAcks& acks,
+                                 int64_t now_ns) {
+  struct Delivery {
+    int64_t time_ns;
+    uint64_t earlier = 0;
+  };
+  QueueRecord queue = *record.queue;
+  std::map<uint64_t, Delivery> removed;
+  for (size_t at = 0; at + 2 < record.pending.size(); at += 3) {
+    const auto sequence = static_cast<uint64_t>(record.pending[at]);
+    if (!acks.state().IsPending(sequence))
+      removed[sequence] = {std::min(record.pending[at + 2], now_ns)};
+  }
+  for (const DyingRecord& dying : queue.dying) removed.erase(dying.sequence);
+  for (size_t at = 0; at + 1 < record.redelivered.size(); at += 2) {
+    if (const auto found = removed.find(record.redelivered[at]); found != removed.end())
+      found->second.earlier = record.redelivered[at + 1];
+  }
+  ReadKeyList(queue.keys, [&](uint64_t sequence, KeyHash /*key*/) {
+    const auto found = removed.find(sequence);
+    if (found == removed.end()) return;
+    const Delivery& last = found->second;
+    queue.leases.insert(queue.leases.end(),
+                        {static_cast<int64_t>(sequence), static_cast<int64_t>(last.earlier + 1),
+                         After(last.time_ns, acks.AckWaitAfter(last.earlier))});
+  });
+  return queue;
+}
 
 }  // namespace
 
@@ -52,7 +85,10 @@ void Consumer::RestoreFeatures(const ConsumerRecord& record) {
     QueueSettings settings;
     if (!ReadQueueSettings(config_, settings).empty()) settings = {};
     queue_ = std::make_unique<QueueFeatures>(shared_, cursor_, acks_, checkpoint_, created_ns_);
-    return queue_->Restore(settings, *record.queue);
+    if (context_.commits->has_log() || stream_.storage().is_journaled())
+      return queue_->Restore(settings, *record.queue);
+    // Here a removal is written before its lease, and a crash between the two looks like an ack.
+    return queue_->Restore(settings, WithLeasesForRemoved(record, acks_, context_.now()));
   }
   for (const char* const key : {kOrderByKey, kDeadLetterKey}) {
     if (!config_.metadata.contains(key)) continue;

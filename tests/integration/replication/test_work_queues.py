@@ -1,6 +1,8 @@
 """Order per key and dead letters on real servers: leader changes, kills, upgrades, backups and permissions."""
 import base64
 import collections
+import contextlib
+import pathlib
 
 import pytest
 
@@ -124,6 +126,35 @@ def test_the_key_of_a_removed_message_stays_with_its_worker(new_cluster, storage
         expect_delivery(not app.queues[message.subject], f"two workers have {message.subject}")
         app.ack(message)
         assert app.pull("S", "c", 1)[0].subject == message.subject
+
+
+@pytest.mark.parametrize("retention", ["limits", "workqueue"])
+@pytest.mark.parametrize(("sync", "persist_mode"), [("1h", "default"), ("always", "async")])
+def test_a_crash_between_a_removal_and_its_lease_leaves_the_key_busy(server, sync, persist_mode, retention):
+    single = server(config=f'jetstream {{ store_dir: "{{dir}}/store", sync_interval: "{sync}" }}\n' + accounts())
+    with contextlib.closing(RoamingClient([single])) as app:
+        app.add_stream("S", 1, retention=retention, max_msgs_per_subject=1, persist_mode=persist_mode)
+        app.add_consumer("S", "c", metadata=FEATURES)
+        app.put("S.a")
+        earlier = app.pull("S", "c", 1)[0]
+        app.request(earlier.reply, "-NAK")
+        in_work = app.pull("S", "c", 1)[0]
+        single.end()
+        files = pathlib.Path(single.dir).glob("store/martlet/streams/*/consumer*")
+        before = {path: path.read_bytes() for path in files}
+        assert before
+        single.start()
+        app.put("S.a", "next")
+        single.end()
+        # The stream's files have the removal, and those of the consumer do not.
+        for path, content in before.items():
+            path.write_bytes(content)
+        single.start()
+        app.ack(earlier)
+        app.request("$JS.API.CONSUMER.MSG.NEXT.S.c", {"batch": 1, "no_wait": True})
+        expect_delivery(app.consumer("S", "c")["num_pending"] == 1, "two workers have the key")
+        app.ack(in_work)
+        assert app.pull("S", "c", 1)[0].body == b"next"
 
 
 def test_a_message_of_max_payload_gets_its_dead_letter(new_cluster):
