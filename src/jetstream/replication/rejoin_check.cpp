@@ -30,7 +30,7 @@ uint64_t RejoinCheck::LeadsNotBefore() {
 void RejoinCheck::Update() {
   const uint64_t revision = cluster_.state().revision();
   const GroupId group = cluster_.shared_meta().view().group;
-  const bool is_outside = std::ranges::any_of(cluster_.servers().statuses(), [&](const auto& one) {
+  const bool is_told = std::ranges::any_of(cluster_.servers().statuses(), [&](const auto& one) {
     const note::Status& status = one.second;
     if (one.first == cluster_.self() || status.stores.empty() || status.meta_group != group ||
         status.meta_revision < revision)
@@ -38,6 +38,10 @@ void RejoinCheck::Update() {
     const auto own = std::ranges::find(status.stores, cluster_.self(), &note::Store::id);
     return own == status.stores.end() || own->joined_revision > revision;
   });
+  // A store that knows of its removal was gone while it was down, so no timeout lets it serve.
+  const ServerRecord* const record = cluster_.state().FindServer(cluster_.self());
+  const bool is_outside =
+      is_told || (record != nullptr && record->evacuates && record->run != cluster_.run());
   const bool ends_wait =
       leads_not_before_ != 0 && leads_not_before_ != UINT64_MAX && HasHeardEnough();
   if (ends_wait) leads_not_before_ = 0;
