@@ -67,7 +67,10 @@ std::vector<MemberId> MembersOf(Cluster& cluster, const Replica& replica) {
   const auto assignment = cluster.state().Find(replica.key());
   if (assignment == nullptr) return replica.group().applied().members.voters;
   std::vector<MemberId> members = assignment->Wanted();
-  for (const Peer& peer : assignment->leaving) members.push_back(peer.member);
+  // Only a leader can take a removed server out of the group, and there may be none.
+  for (const Peer& peer : assignment->leaving) {
+    if (!IsStoreGone(cluster, peer.server())) members.push_back(peer.member);
+  }
   return members;
 }
 
@@ -320,7 +323,8 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
   const Settings& settings = cluster.engine().settings;
   const std::vector<MemberId> members = MembersOf(cluster, replica);
   // Clients check that a consumer has no more peers than they have asked for.
-  const bool has_peers = members.size() > 1 && consumer_replicas != 1;
+  const bool has_peers = (members.size() > 1 || (!replica.leads() && replica.has_other_voters())) &&
+                         consumer_replicas != 1;
   json.Key("cluster");
   json.BeginObject();
   json.OptionalMember("name", settings.cluster_name);
