@@ -7,6 +7,7 @@
 #include "jetstream/consumer/queue_admission.h"
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "jetstream/upgrade/kept_stream.h"
 
@@ -240,8 +241,10 @@ ApiError Account::CheckRestore(StreamConfig& config) const {
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
+  const auto assigned =
+      engine_.cluster == nullptr ? nullptr : engine_.cluster->state().Find({name_, config.name});
   if (catalog().Find(config.name).config != nullptr ||
-      listing().Find(config.name).config != nullptr) {
+      (assigned != nullptr && !IsStreamLost(*engine_.cluster, *assigned))) {
     return {10130, "stream name already in use, cannot restore"};
   }
   if (engine_.cluster != nullptr) {

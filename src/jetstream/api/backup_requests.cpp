@@ -7,8 +7,6 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
-#include "jetstream/replication/cluster.h"
-#include "jetstream/replication/lost_streams.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -34,13 +32,6 @@ ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
   if (error.number == kNotClusteredError && request.context.host.WantCluster() == kNotClustered) {
     config.replicas = 1;
     error = request.account.CheckRestore(config);
-  }
-  constexpr int kNameTakenError = 10130;
-  if (Cluster* const cluster = request.context.engine.cluster;
-      cluster != nullptr && error.number == kNameTakenError) {
-    const auto present = cluster->state().Find(KeyOf(request));
-    if (present != nullptr && IsStreamLost(*cluster, *present))
-      error.text += ": its store is gone, so first run nats stream rm --force " + config.name;
   }
   return error ? error : request.registry().CheckPlacement(request.account, config);
 }

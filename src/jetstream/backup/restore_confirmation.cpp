@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/lost_streams.h"
 
 namespace martlet::jetstream {
 
@@ -16,14 +17,18 @@ RestoreConfirmation::RestoreConfirmation(Cluster& cluster, StreamKey key, int64_
       key_(std::move(key)),
       created_ns_(created_ns),
       began_ms_(cluster.engine().timers.now()),
-      had_majority_ms_(began_ms_) {}
+      had_majority_ms_(began_ms_) {
+  if (const auto lost = cluster_.state().Find(key_)) replaced_group_ = lost->group;
+}
 
 std::optional<ApiError> RestoreConfirmation::Check() {
   constexpr uint64_t kWithoutMajorityMs = 15'000;
   constexpr uint64_t kCopyMs = 3'600'000;  // as long as the nats command waits
   const uint64_t now = cluster_.engine().timers.now();
-  if (const auto stream = cluster_.state().Find(key_)) {
-    if (stream->created_ns != created_ns_)
+  if (const auto stream = cluster_.state().Find(key_);
+      stream != nullptr && !IsStreamLost(cluster_, *stream)) {
+    // A lost stream may return or be declared again first, with the backup's time of creation.
+    if (stream->created_ns != created_ns_ || stream->group == replaced_group_ || !stream->seeded)
       return ApiError{10130, "stream name already in use, cannot restore"};
     int64_t working = 0;
     bool all_vote = true;

@@ -28,6 +28,7 @@ class RestoreConfirmation {
   const int64_t created_ns_;
   const uint64_t began_ms_;
   uint64_t had_majority_ms_;
+  GroupId replaced_group_ = 0;  // of the lost stream that has had its name
 };
 
 /// For a restore whose outcome is not known.

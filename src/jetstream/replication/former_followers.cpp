@@ -25,7 +25,9 @@ std::vector<Assignment> RecordFormerFollower(const MetaState& state, const Setti
     }
     std::vector<FormerFollower>& records = origins.emplace_back(*origin).former_followers;
     std::erase_if(records, [&](const auto& one) { return one.name == follower.key.name; });
-    if (records.size() >= kRecordsMax) records.erase(records.begin());
+    if (records.size() >= kRecordsMax)
+      records.erase(records.begin() +
+                    (records.front().name == FormerFollower::kRedeclared ? 1 : 0));
     records.push_back({follower.key.name, now_ns});
   }
   return origins;

@@ -62,6 +62,11 @@ void Leadership::TryToBegin() {
   const RecentIds& ids = replica_.store().recent_ids();
   strand_.earlier_ids = &ids;
   strand_.earlier_ids_from = replica_.ids.known_from();
+  // 0.2.0 drops it from a replica's record, and from the copies that it sends.
+  if (const auto assignment = cluster_.state().Find(replica_.key());
+      assignment != nullptr && assignment->group == replica_.group().id() &&
+      assignment->redeclared_ns() != 0)
+    head.redeclared_ns = assignment->redeclared_ns();
   StreamRecord record = replica_.store().Record();
   record.created_ns = replica_.store().declared_ns();
   replica_.incoming.BeforeLeading(record);

@@ -66,7 +66,7 @@ void RememberReplaced(ServerId store, Assignment& stream) {
 Assignment Redeclared(const Assignment& lost, StreamConfig config, int64_t now_ns) {
   // With another time of creation, a store that returns under 0.2.0 would delete its copy.
   Assignment stream = {.key = lost.key, .created_ns = lost.created_ns, .config = std::move(config)};
-  stream.redeclared_ns = now_ns;
+  stream.SetRedeclared(now_ns);
   stream.config_version = lost.config_version + 1;
   stream.members_made = lost.members_made;
   if (stream.in_memory()) stream.durables = lost.durables;
@@ -76,12 +76,13 @@ Assignment Redeclared(const Assignment& lost, StreamConfig config, int64_t now_n
 }
 
 void ReportLostStream(Cluster& cluster, const StreamKey& key) {
-  cluster.engine().host.Report(base::LogLevel::kError,
-                               "JetStream stream '" + key.Label() +
-                                   "' has no store left. Start its server with the former store; "
-                                   "or to go on empty, create the stream again or send "
-                                   "$JS.API.STREAM.RESCUE." +
-                                   key.name);
+  cluster.engine().host.Report(
+      base::LogLevel::kError,
+      "JetStream stream '" + key.Label() +
+          "' has no store left. Start its server with the former store; "
+          "restore a backup; or to go on empty, create the stream again or send "
+          "$JS.API.STREAM.RESCUE." +
+          key.name);
 }
 
 void EmptyReplicas::Work() {

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/former_followers.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/wire.h"
 
@@ -277,15 +278,35 @@ void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft)
                       .created_ns = stream.created_ns,
                       .config = stream.config};
   const ServerRecord* const server = cluster_.state().FindServer(from);
-  if (server == nullptr || !IsAssetName(added.key.name) || draft.Find(added.key) != nullptr ||
+  if (server == nullptr || !IsAssetName(added.key.name) ||
       !std::ranges::all_of(added.config.subjects, &IsFilterSubject)) {
     return;
+  }
+  if (const Assignment* const lost = draft.Find(added.key)) {
+    if (!IsStreamLost(cluster_, *lost)) return;
+    added.replaced_stores = lost->replaced_stores;
+    for (const ServerId store : lost->Servers()) RememberReplaced(store, added);
+    for (Assignment& recorded :
+         RecordFormerFollower(cluster_.state(), cluster_.engine().settings, *lost, added.config,
+                              cluster_.engine().now())) {
+      Assignment origin = *draft.Find(recorded.key);
+      origin.former_followers = std::move(recorded.former_followers);
+      draft.Put(std::move(origin));
+    }
+    cluster_.engine().host.Report(base::LogLevel::kError,
+                                  "JetStream stream '" + added.key.Label() +
+                                      "' goes on from what was restored on " + server->name +
+                                      ", since its store is gone. If that returns, its messages "
+                                      "are kept in its martlet/replaced");
   }
   added.config.replicas = std::clamp<int64_t>(added.config.replicas, 1, kMostReplicas);
   added.changed_ns = cluster_.engine().now();
   added.peers = {{.member = raft::MemberOf(from, 0)}};
   draft.placer.Reseed(added, NewGroupId(), from);
   if (draft.placer.Place(added)) draft.placer.FillUp(added);
+  // The placer takes the replacement of a lost stream for a move.
+  added.former.clear();
+  added.former_placement.reset();
   added.awaits_copies = added.peers.size() > 1;
   draft.Put(std::move(added));
 }
@@ -331,7 +352,7 @@ ApiError MetaLeader::Rescue(Assignment& stream, bool of_survivors, ServerId need
     if (stream.peers.empty()) return {10005, "no suitable peers for placement"};
   }
   placer.Reseed(stream, NewGroupId(), seed);
-  if (seed == 0 && !of_survivors) stream.redeclared_ns = cluster_.engine().now();
+  if (seed == 0 && !of_survivors) stream.SetRedeclared(cluster_.engine().now());
   stream.awaits_copies = is_unasked_with_files || (needed != 0 && stream.peers.size() > 1);
   cluster_.engine().host.Report(
       base::LogLevel::kWarning,

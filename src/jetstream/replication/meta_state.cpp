@@ -13,6 +13,19 @@ bool ServerRecord::HasTag(const std::string& tag) const {
       tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, tag); });
 }
 
+int64_t Assignment::redeclared_ns() const {
+  for (const FormerFollower& one : former_followers) {
+    if (one.name == FormerFollower::kRedeclared) return one.ended_ns;
+  }
+  return 0;
+}
+
+void Assignment::SetRedeclared(int64_t now_ns) {
+  std::erase_if(former_followers,
+                [](const auto& one) { return one.name == FormerFollower::kRedeclared; });
+  former_followers.push_back({std::string(FormerFollower::kRedeclared), now_ns});
+}
+
 const Peer* Assignment::On(ServerId server) const {
   for (const std::vector<Peer>* const list : {&peers, &leaving}) {
     const auto found = std::ranges::find(*list, server, &Peer::server);

@@ -90,6 +90,9 @@ struct Peer {
 /// A mirror or source that no longer copies a stream.
 struct FormerFollower {
   using IsObject = void;
+  /// No stream has this name. See Assignment::redeclared_ns().
+  static constexpr std::string_view kRedeclared = "*redeclared";
+
   std::string name;
   int64_t ended_ns = 0;
 
@@ -129,12 +132,14 @@ struct Assignment {
   bool awaits_copies = false;
   // The latest ones, whose consumers its leader deletes if it still has them.
   std::vector<FormerFollower> former_followers = {};
-  // When it began again without its messages. Clients see this as its creation, so that sources
-  // begin again too. 0.2.0 drops it.
-  int64_t redeclared_ns = 0;
 
   bool in_memory() const { return config.storage == Storage::kMemory; }
-  int64_t declared_ns() const { return redeclared_ns != 0 ? redeclared_ns : created_ns; }
+  /// When it began again without its messages, or 0. Clients see this as its creation, so that
+  /// sources begin again too. It is among `former_followers`, because 0.2.0 would drop a new field:
+  /// servers would then differ for good, and each change of leader would restart the sources.
+  int64_t redeclared_ns() const;
+  void SetRedeclared(int64_t now_ns);
+  int64_t declared_ns() const { return redeclared_ns() != 0 ? redeclared_ns() : created_ns; }
   /// Among peers and leaving; null: it has no replica.
   const Peer* On(ServerId server) const;
   std::vector<ServerId> Servers() const;
@@ -167,7 +172,6 @@ struct Assignment {
     field("replaced_stores", self.replaced_stores);
     field("awaits_copies", self.awaits_copies);
     field("former_followers", self.former_followers);
-    field.Optional("redeclared", self.redeclared_ns);
   }
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };

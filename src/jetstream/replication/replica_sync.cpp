@@ -8,6 +8,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/journal_keeper.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/lost_streams.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream_loader.h"
@@ -49,8 +50,7 @@ class ReplicaSync {
     // An older state may list a member that this server has removed since, and must not run again.
     if (!cluster_.shared_meta().view().is_current) return Later();
     if (strand_.stream != nullptr) {
-      if (assignment_ == nullptr)
-        return Register(strand_.stream->config(), strand_.stream->created_ns());
+      if (IsNameFree()) return Register(strand_.stream->config(), strand_.stream->created_ns());
       if (IsSeed() && assignment_->created_ns == strand_.stream->created_ns()) return Adopt();
       SetAside(strand_);
     }
@@ -58,9 +58,9 @@ class ReplicaSync {
   }
 
  private:
+  bool IsNameFree() const { return assignment_ == nullptr || IsStreamLost(cluster_, *assignment_); }
   Synced Later() const {
-    return strand_.stream != nullptr && assignment_ == nullptr ? Synced::kUnregistered
-                                                               : Synced::kLater;
+    return strand_.stream != nullptr && IsNameFree() ? Synced::kUnregistered : Synced::kLater;
   }
   bool IsFirst() const {
     return peer_ != nullptr && std::ranges::count(assignment_->first, peer_->member) > 0;
@@ -88,13 +88,17 @@ class ReplicaSync {
     return head;
   }
 
+  bool IsListedAsReplaced() const {
+    return assignment_ != nullptr &&
+           std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0;
+  }
+
   // Whether this store was removed or replaced while it had these files.
-  bool WasGivenUp(const Replica& replica, bool is_same) const {
+  bool WasGivenUp(const Replica& replica) const {
     const ServerRecord* const own = cluster_.state().FindServer(cluster_.self());
     return replica.store().files() != nullptr &&
            (own == nullptr || own->removed_ns != 0 ||
-            own->joined_revision > replica.store().head().revision ||
-            (is_same && std::ranges::count(assignment_->replaced_stores, cluster_.self()) > 0));
+            own->joined_revision > replica.store().head().revision || IsListedAsReplaced());
   }
 
   Synced FollowWith(Replica& replica) {
@@ -106,7 +110,7 @@ class ReplicaSync {
     }
     const bool is_same =
         assignment_ != nullptr && assignment_->created_ns == replica.store().created_ns();
-    const bool was_given_up = WasGivenUp(replica, is_same);
+    const bool was_given_up = WasGivenUp(replica);
     const bool has_messages = replica.LastLoggedSequence() > 0;
     if (is_same && was_given_up) {
       if (assignment_->group != head.member.group && !IsSeed() && has_messages)
@@ -123,8 +127,9 @@ class ReplicaSync {
                                             key_.Label() + "', so it stays as it is");
       return Synced::kLater;
     }
-    // Whoever has deleted the stream may have seen only the empty one in its place.
-    if (!is_same && was_given_up && has_messages && !replica.has_other_voters())
+    // A backup has replaced it, or whoever has deleted it may have seen only an empty successor.
+    if (!is_same && was_given_up && has_messages &&
+        (IsListedAsReplaced() || !replica.has_other_voters()))
       return MoveAside(replica);
     const bool begins_anew = is_same && assignment_->group != head.member.group &&
                              ((IsFirst() && !assignment_->seeded) ||
@@ -191,7 +196,7 @@ class ReplicaSync {
         StreamRecord{key_.account, assignment_->created_ns, assignment_->config,
                      Named({.config_version = 1,
                             .is_blank = true,
-                            .redeclared_ns = assignment_->redeclared_ns})},
+                            .redeclared_ns = assignment_->redeclared_ns()})},
         std::move(files));
     store->head().totals = LogTotals::Of(store->log()->state());
     if (store->files() != nullptr && (!store->files()->Make() || !store->Save(true))) {

@@ -2,6 +2,9 @@
 import contextlib
 import shutil
 
+import pytest
+
+from backups import back_up, restore
 from harness import wait_for
 from mqtt_wire import Device
 from replicated import accounts
@@ -18,20 +21,26 @@ def test_five_pods_become_three_and_five_again(new_cluster):
     cluster = new_cluster([{}, {}, {"tags": ["three"]}, *[{"tags": ["three", "two"]}] * 2])
     app, keeper, leavers = cluster.app, cluster.members[2], cluster.members[3:]
     sent = {}
-    for name, replicas in {"ONE": 1, "WAITS": 1, "TWO": 2, "THREE": 3}.items():
+    for name, replicas in {"ONE": 1, "WAITS": 1, "TWO": 2, "S": 2, "THREE": 3}.items():
         app.add_stream(name, replicas, placement={"tags": ["three" if replicas == 3 else "two"]})
         app.update(name, placement=None)
         sent[name] = app.fill(name, 3)
+    backup, chunks = back_up(app, "S")
+    app.put("S.later")
     cluster.lead_on("THREE", keeper)
     for member in leavers:
         member.kill()
     for member in leavers:
         cluster.meta_leader()
         cluster.system.change("SERVER.REMOVE", peer=member.name)
-    for name in ("ONE", "WAITS", "TWO"):
+    for name in ("ONE", "WAITS", "TWO", "S"):
         wait_until_lost(app, name)
-    restore = app.try_api("STREAM.RESTORE.ONE", config={"name": "ONE"}, state={})
-    assert restore["error"]["description"].endswith("nats stream rm --force ONE")
+    listed = {one["name"] for one in app.api("STREAM.INFO.THREE")["cluster"]["replicas"]}
+    assert keeper.name in listed and not listed & {member.name for member in leavers}
+    assert "error" in restore(app, backup, [])
+    wait_until_lost(app, "S")
+    assert restore(app, backup, chunks)["state"]["messages"] == 3
+    assert error_code(app.try_api("STREAM.RESTORE.S", config=backup["config"], state={})) == 10130
 
     # Only the server that holds the rest of a stream fails its probe.
     wait_for(lambda: "send $JS.API.STREAM.RESCUE.THREE in its account" in keeper.get("/healthz").body, "the cure")
@@ -49,9 +58,38 @@ def test_five_pods_become_three_and_five_again(new_cluster):
     leavers[0].store.rename(leavers[0].dir + "/before")
     shutil.copytree(leavers[0].dir + "/before", leavers[0].store)
     cluster.revive()
-    wait_for(lambda: sum(len(list(one.store.glob("martlet/replaced/*"))) for one in leavers) == 5, "the former copies")
+    wait_for(lambda: sum(len(list(one.store.glob("martlet/replaced/*"))) for one in leavers) == 7, "the former copies")
     for name, messages in sent.items():
         cluster.check_copy(name, messages | app.fill(name, 1))
+
+
+@pytest.mark.parametrize("declared", [False, True])
+def test_a_store_that_knows_of_its_removal_does_not_serve_alone(new_cluster, declared):
+    cluster = new_cluster([{"tags": ["stays"]}, {}, {"tags": ["leaves"]}])
+    app, keeper, leaver = cluster.app, cluster.members[0], cluster.members[2]
+    app.add_stream("KEPT", 1, placement={"tags": ["stays"]})
+    app.add_stream("S", 1, placement={"tags": ["leaves"]})
+    sent = app.fill("S", 3)
+    cluster.system.change("SERVER.REMOVE", peer=leaver.name)
+    # Only the leaver can confirm this, after it has heard of its removal.
+    app.update("S", description="fits no other server")
+    leaver.end()
+    wait_until_lost(app, "S")
+    if declared:
+        app.add_stream("S", 1)
+        sent = {}
+    for member in cluster.running():
+        member.end()
+
+    leaver.start()
+    # Each request waits for a leader, and two outlast the time after which another store would serve.
+    for _ in range(2):
+        assert error_code(cluster.client(leaver).once("$JS.API.STREAM.MSG.GET.S", {"seq": 1}).json()) == 10008
+    leaver.end()
+    keeper.start()
+    assert app.put("KEPT.a") == 1
+    cluster.revive()
+    cluster.check_copy("S", sent | app.fill("S", 1))
 
 
 def test_a_rolling_update_without_volumes(new_cluster):
