@@ -70,7 +70,6 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
   std::map<std::string, RemoteId> left;
   for (const auto& [id, remote] : remotes_) left.emplace(base::RemoteKey(*remote.options), id);
   order_.clear();
-  const std::set<std::string> unlinked = AccountsThatLoseALink(leaf);
   for (const LeafRemoteOptions& wanted : leaf.remotes) {
     const auto known = left.extract(base::RemoteKey(wanted));
     const RemoteId id = known ? known.mapped() : ++last_remote_;
@@ -80,35 +79,13 @@ void Remotes::Configure(const Options& options, uint64_t now_ms, Actions& out) {
     remote.is_of_system_account =
         !wanted.account.empty() && wanted.account == options.system_account;
     const bool waits = options.cluster.port != 0 && remote.is_of_system_account;
-    uint64_t delay_ms = waits ? kSystemAccountDelayMs : 0;
-    // The hub may be the same, and would take the rest of its own interest for a loop.
-    if (unlinked.contains(base::LocalAccountOf(wanted))) {
-      delay_ms += reconnect_ms_;
-      if (!known) replacements_.insert(id);
-    }
-    Update(remote, wanted, delay_ms, now_ms, out);
+    Update(remote, wanted, waits ? kSystemAccountDelayMs : 0, now_ms, out);
   }
   for (const auto& [key, id] : left) {
-    Remote& removed = remotes_.at(id);
-    if (removed.link != 0) removed_links_[removed.link] = base::LocalAccountOf(*removed.options);
-    Disable(removed, out);
-    replacements_.erase(id);
+    Disable(remotes_.at(id), out);
     remotes_.erase(id);
   }
   OnTimer(now_ms, out);
-}
-
-std::set<std::string> Remotes::AccountsThatLoseALink(const LeafOptions& next) const {
-  std::set<std::string> enabled;
-  for (const LeafRemoteOptions& wanted : next.remotes) {
-    if (!wanted.disabled) enabled.insert(base::RemoteKey(wanted));
-  }
-  std::set<std::string> accounts;
-  for (const auto& [id, remote] : remotes_) {
-    if (remote.link != 0 && !enabled.contains(base::RemoteKey(*remote.options)))
-      accounts.insert(base::LocalAccountOf(*remote.options));
-  }
-  return accounts;
 }
 
 void Remotes::Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t first_delay_ms,
@@ -141,6 +118,7 @@ void Remotes::Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t f
 }
 
 void Remotes::Disable(Remote& remote, Actions& out) {
+  if (remote.link != 0) removed_links_[remote.link] = base::LocalAccountOf(*remote.options);
   attempts_.Clear(remote.id);
   if (remote.dial != 0) out.emplace_back(cluster::Abandon{.dial = remote.dial});
   EndAttempt(remote);
@@ -172,11 +150,8 @@ void Remotes::OnTimer(uint64_t now_ms, Actions& out) {
     const auto is_of_account = [&](const auto& link) {
       return link.second == base::LocalAccountOf(*remote.options);
     };
-    if (std::ranges::any_of(removed_links_, is_of_account)) {
-      Wait(remote, now_ms + reconnect_ms_);
-    } else {
-      Try(remote, out);
-    }
+    // Else PlanReplacements() sets the timer again.
+    if (std::ranges::none_of(removed_links_, is_of_account)) Try(remote, out);
   }
   while (const auto id = migrations_.TakeDue(now_ms)) SetBarsLeaders(remotes_.at(*id), true, out);
 }
@@ -325,7 +300,8 @@ void Remotes::On(const UrlsCame& event, Actions& out) {
 }
 
 void Remotes::On(const LinkClosed& event, uint64_t now_ms) {
-  removed_links_.erase(event.link);
+  if (const auto removed = removed_links_.extract(event.link))
+    PlanReplacements(removed.mapped(), now_ms);
   if (event.remote == 0) return accepted_.OnClosed(event.link);
   Remote* const remote = Find(event.remote);
   if (remote == nullptr || remote->link != event.link) return;
@@ -340,11 +316,23 @@ void Remotes::On(const LinkClosed& event, uint64_t now_ms) {
   // Two servers that found their loop at the same moment would do so again and again.
   const uint64_t jitter_ms = event.refusal == Refusal::kLoop ? Jitter() : 0;
   // A busy hub may still have had the replaced link. A real loop shows again at the next attempt.
-  const bool is_doubtful = replacements_.erase(remote->id) != 0 && event.refusal == Refusal::kLoop;
+  const bool is_doubtful =
+      std::exchange(remote->is_replacement, false) && event.refusal == Refusal::kLoop;
   Wait(*remote,
        now_ms + reconnect_ms_ + (is_doubtful ? 0 : DelayMsAfter(event.refusal)) + jitter_ms);
   // A link that comes back at the first attempt moves no leader.
   if (!was_up || event.refusal != Refusal::kNone) PlanMigration(*remote);
+}
+
+// The next link of an account that a reload has taken one from counts as its reconnect: the hub may
+// be the same, and would take the rest of its own interest for a loop.
+void Remotes::PlanReplacements(const std::string& account, uint64_t now_ms) {
+  for (auto& [id, remote] : remotes_) {
+    const bool is_waiting = !remote.options->disabled && remote.link == 0 && remote.dial == 0;
+    if (!is_waiting || base::LocalAccountOf(*remote.options) != account) continue;
+    remote.is_replacement = true;
+    Wait(remote, now_ms + reconnect_ms_);
+  }
 }
 
 // jetstream_cluster_migrate ----------------------------------------------------------------------

@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -87,13 +86,13 @@ class Remotes {
     bool file_failed = false;    // the last of them was the credentials file's
     bool is_restricted = false;  // by that file, when it was last read
     bool is_of_system_account = false;
+    bool is_replacement = false;  // of a removed link, until its own first link ends
 
     uint64_t down_since_ms = 0;
     std::string error;
     bool bars_leaders = false;
   };
 
-  std::set<std::string> AccountsThatLoseALink(const LeafOptions& next) const;
   void Update(Remote& remote, const LeafRemoteOptions& wanted, uint64_t first_delay_ms,
               uint64_t now_ms, Actions& out);
   void Disable(Remote& remote, Actions& out);
@@ -110,6 +109,7 @@ class Remotes {
   void On(const LinkUp& event, uint64_t now_ms, Actions& out);
   void On(const UrlsCame& event, Actions& out);
   void On(const LinkClosed& event, uint64_t now_ms);
+  void PlanReplacements(const std::string& account, uint64_t now_ms);
 
   void PlanMigration(const Remote& remote);
   void SetBarsLeaders(Remote& remote, bool bars, Actions& out);
@@ -130,9 +130,8 @@ class Remotes {
   cluster::Alarms<RemoteId> attempts_;
   cluster::Alarms<RemoteId> migrations_;
   std::map<std::string, int> barred_;  // remotes that bar leaders, by account
-  // Links of removed remotes that have not ended yet, with their accounts.
-  std::map<uint64_t, std::string> removed_links_;
-  std::set<RemoteId> replacements_;  // of such remotes, until their first link ends
+  // Links of removed or disabled remotes that have not ended yet, with their accounts.
+  std::map<LinkId, std::string> removed_links_;
   AcceptedLinks accepted_;
   RemoteId last_remote_ = 0;
   cluster::DialId last_dial_ = 0;

@@ -298,9 +298,9 @@ TEST_F(RemotesTest, OneThatReplacesALinkOfItsAccountWaitsForItsEnd) {
   remote().urls = {"nats://10.0.0.3:7422"};
   remote().account = "OTHER";
   EXPECT_EQ(Configure(), (Lines{"close 1", "connect 10.0.0.3"}));
-  EXPECT_EQ(delay_ms(), 2000U);
-  EXPECT_EQ(AtNextTimer(), Lines{});
+  EXPECT_EQ(remotes_->NextTimer(), UINT64_MAX);
   Lose();
+  EXPECT_EQ(delay_ms(), 2000U);
   EXPECT_EQ(AtNextTimer(), Lines{"connect 10.0.0.2"});
   Connect();
   Lose(Refusal::kLoop);  // the hub may still have had the old link
