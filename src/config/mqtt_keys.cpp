@@ -71,7 +71,7 @@ constexpr Key<Mqtt> kMqttKeys[] = {
        Tls tls;
        if (ReadTls(entry, true, tls)) out.tls = std::move(tls);
      },
-     "TLS; a reload cannot change timeout, verify_and_map or pinned_certs",
+     "TLS; a reload cannot change timeout or verify_and_map",
      {682, "MQTT", &ShowMqtt<&MqttOptions::tls>, ""}},
     {{"authorization", "authentication"}, "map", "", kRestart,
      [](const Entry& entry, Mqtt& out) { ReadSimpleAuthorization(entry, out.authorization); },

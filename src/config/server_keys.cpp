@@ -44,6 +44,25 @@ void ReadTraceKind(const Entry& entry, Config& config) {
 }
 
 // In the order of the reference's documents.
+// The pins are the last list in the text of a port. A reload applies them, but they stay in the
+// text, because an upgrade compares it with that of another release.
+std::string PortRefusal(const std::string& name, const std::string& before,
+                        const std::string& after) {
+  const auto without_pins = [](std::string text) {
+    const size_t begin = text.rfind('[');
+    if (begin != text.npos) text.erase(begin, text.find(']', begin) - begin);
+    return text;
+  };
+  if (without_pins(before) == without_pins(after)) return {};
+  return name + ": old=" + before + ", new=" + after;
+}
+std::string WebsocketRefusal(const std::string& before, const std::string& after) {
+  return PortRefusal("Websocket", before, after);
+}
+std::string MqttRefusal(const std::string& before, const std::string& after) {
+  return PortRefusal("MQTT", before, after);
+}
+
 // clang-format off
 constexpr Key<Config> kServerKeys[] = {
     {{"listen"}, "host:port or port", "0.0.0.0:4222", kRestart, &ReadListenOption,
@@ -252,9 +271,10 @@ constexpr Key<Config> kServerKeys[] = {
      {.order = kGatewayOrder - 1, .option = "Gateway", .text = &show::GatewaysEnabled,
       .refusal = &GatewayBlockRefusal}},
     {{"websocket", "ws"}, "map", "", kRestart, &ReadWebsocket, "WebSocket clients",
-     {670, "Websocket", &show::WebsocketText}},
+     {.order = 670, .option = "Websocket", .text = &show::WebsocketText,
+      .refusal = &WebsocketRefusal}},
     {{"mqtt"}, "map", "", kRestart, &ReadMqtt, "MQTT clients; a reload applies some keys of the block",
-     {680, "MQTT", &show::MqttText}},
+     {.order = 680, .option = "MQTT", .text = &show::MqttText, .refusal = &MqttRefusal}},
     {{"jetstream"}, "boolean, string or map", "false", kRestart, &ReadJetStream,
      "Enable JetStream; a reload applies some keys of the block"},
     {{"store_dir", "storedir"}, "string", "", kRestart, &ReadStoreDir,

@@ -55,7 +55,7 @@ constexpr Key<Websocket> kWebsocketKeys[] = {
        Tls tls;
        if (ReadTls(entry, true, tls)) out.tls = std::move(tls);
      },
-     "TLS; a reload cannot turn it on or off, or change pinned_certs",
+     "TLS; a reload cannot turn it on or off",
      {673, "Websocket", &show::WebsocketTls, ""}},
     {{"same_origin"}, "boolean", "false", kRestart, &Read<&Websocket::same_origin>,
      "Accept only pages of the same origin"},

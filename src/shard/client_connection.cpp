@@ -150,6 +150,12 @@ class ClientConnection::Opening final : public transport::TlsHost,
     rules_ = {};  // a connection may stay for weeks
     session().SetWebsocket(std::move(client));
     session().Start(over_limit_);
+    // A reload since the TLS handshake has not seen this session, which begins only now.
+    const proto::TlsFacts* const tls = session().identity().tls();
+    const TlsOptions& options = session().context().settings->options.websocket.tls;
+    if (session().closing() || tls == nullptr || tls->IsPinned(options.pinned_certs)) return;
+    connection_.LogEnd({.error = "TLS handshake error: certificate not pinned"});
+    session().Close(CloseReason::kTlsHandshakeFailure);
   }
   void OnRefused(std::string_view why) override {
     LogError(PeerText() + " - websocket handshake error: " + std::string(why));

@@ -7,18 +7,41 @@
 #include "auth/callout_rules.h"
 #include "session/client/client_session.h"
 #include "session/leaf/leaf_link.h"
+#include "session/listener_table.h"
 #include "session/login/jwt_login.h"
 
 namespace martlet::shard {
 
 using session::AsClient;
 
+namespace {
+
+const std::vector<std::string>& PinsOfListener(session::ListenerId id, const Options& options) {
+  using enum session::ListenerId;
+  switch (id) {
+    case kLeaves:
+      return options.leafnodes.tls.pinned_certs;
+    case kWebsocket:
+    case kLeafWebsocket:
+    case kMqttWebsocket:
+      return options.websocket.tls.pinned_certs;
+    case kMqtt:
+      return options.mqtt.tls.pinned_certs;
+    case kClients:
+    case kUnixSocket:
+      break;
+  }
+  return options.tls.pinned_certs;
+}
+
+}  // namespace
+
 Clients::Clients(session::ShardContext& context) : context_(context) {
   context.callouts = &callouts_;
   context.remote_clients = &remote_;
 }
 
-bool Clients::IsSystemLink(delivery::Recipient& client) const {
+bool Clients::ClosesLast(delivery::Recipient& client) const {
   const session::LeafLink* const link = AsClient(client).leaf();
   return link != nullptr && link->is_up() &&
          (context_.mqtt != nullptr || context_.accounts[AsClient(client).account()].name ==
@@ -27,7 +50,7 @@ bool Clients::IsSystemLink(delivery::Recipient& client) const {
 
 bool Clients::none() const {
   return std::all_of(context_.clients.begin(), context_.clients.end(),
-                     [this](const auto& entry) { return IsSystemLink(*entry.second); });
+                     [this](const auto& entry) { return ClosesLast(*entry.second); });
 }
 
 void Clients::OnSettings(const session::ServerSettings& before, bool tell_clients) {
@@ -39,12 +62,7 @@ void Clients::OnSettings(const session::ServerSettings& before, bool tell_client
       old_leaves.map_certificates != leaves.map_certificates) {
     for (const auto& [id, client] : context_.clients) AsClient(*client).OnAccessChanged();
   }
-  if (before.options.tls.pinned_certs != options.tls.pinned_certs) {
-    CloseUnpinned(session::ListenerId::kClients, options.tls.pinned_certs);
-  }
-  if (old_leaves.tls.pinned_certs != leaves.tls.pinned_certs) {
-    CloseUnpinned(session::ListenerId::kLeaves, leaves.tls.pinned_certs);
-  }
+  CloseUnpinned(before.options);
   const session::Listeners& listeners = context_.settings->listeners;
   if (old_leaves != leaves || before.listeners.leaf_urls != listeners.leaf_urls ||
       before.info.cluster != context_.cluster_name ||
@@ -66,19 +84,23 @@ void Clients::CloseCalloutClients() {
   }
 }
 
-// A reload has changed the list of certificates that are accepted. The ports for browsers and for
-// MQTT keep their own.
-void Clients::CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins) {
+// Closes the connections whose certificate a reload has taken out of their port's pins.
+void Clients::CloseUnpinned(const Options& before) {
+  const Options& options = context_.settings->options;
+  std::vector<session::ListenerId> changed;
+  for (const session::ListenerRow& row : session::ListenerTable()) {
+    if (PinsOfListener(row.id, before) != PinsOfListener(row.id, options))
+      changed.push_back(row.id);
+  }
+  if (changed.empty()) return;
   size_t closed = 0;
   for (const auto& [id, client] : context_.clients) {
     const session::ClientIdentity& identity = AsClient(*client).identity();
-    const proto::TlsFacts* const tls = identity.tls();
-    if (client->closing() || identity.websocket() != nullptr || identity.is_mqtt()) continue;
-    const bool is_concerned = listener == session::ListenerId::kLeaves
-                                  ? identity.listener() == listener
-                                  : !client->is_leaf_link();
+    if (client->closing() || std::ranges::count(changed, identity.listener()) == 0) continue;
     const session::LeafLink* const link = AsClient(*client).leaf();
-    if (!is_concerned || (link != nullptr && link->solicitation() != nullptr)) continue;
+    if (link != nullptr && link->solicitation() != nullptr) continue;
+    const std::vector<std::string>& pins = PinsOfListener(identity.listener(), options);
+    const proto::TlsFacts* const tls = identity.tls();
     if (tls == nullptr ? pins.empty() : tls->IsPinned(pins)) continue;
     client->Close(delivery::CloseReason::kTlsHandshakeFailure);
     ++closed;
@@ -153,11 +175,11 @@ void Clients::CloseSurplus(int64_t count) {
 void Clients::CloseAll() {
   remote_.Close();
   for (const auto& [id, client] : context_.clients) {
-    if (!IsSystemLink(*client)) client->Close(delivery::CloseReason::kServerShutdown);
+    if (!ClosesLast(*client)) client->Close(delivery::CloseReason::kServerShutdown);
   }
 }
 
-void Clients::CloseSystemLinks() {
+void Clients::CloseLastLinks() {
   for (const auto& [id, client] : context_.clients) {
     client->Close(delivery::CloseReason::kServerShutdown);
   }

@@ -41,15 +41,15 @@ class Clients {
   /// Closes the connections that exceed a new limit.
   void CloseSurplus(int64_t count);
   /// For the end of the server. Links of the system account stay, to carry its last event.
-  /// With MQTT all links count as such, because they carry wills and session records.
+  /// With MQTT all links stay, because they carry wills and session records.
   void CloseAll();
-  void CloseSystemLinks();
+  void CloseLastLinks();
 
   session::RemoteClients& remote() { return remote_; }
 
  private:
-  bool IsSystemLink(delivery::Recipient& client) const;
-  void CloseUnpinned(session::ListenerId listener, const std::vector<std::string>& pins);
+  bool ClosesLast(delivery::Recipient& client) const;
+  void CloseUnpinned(const Options& before);
   void CloseCalloutClients();
 
   session::ShardContext& context_;

@@ -250,7 +250,7 @@ void Shard::StopRoutes() {
   routes_.CloseAll();
   gateways_.CloseAll();
   if (streams_ != nullptr) streams_->peers().CloseAll();
-  clients_.CloseSystemLinks();
+  clients_.CloseLastLinks();
 }
 
 void Shard::OnStopPatience() {

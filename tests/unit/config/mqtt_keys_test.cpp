@@ -125,7 +125,7 @@ TEST(MqttKeys, ARefusedReloadShowsNoSecret) {
   EXPECT_EQ(refusal.find("canary"), std::string::npos);
 }
 
-TEST(MqttKeys, AReloadChangesCertificatesButNotWhoMayConnect) {
+TEST(MqttKeys, AReloadChangesCertificatesAndPinsButNotTheirMapping) {
   const Options before = ReadMqttFile("").config.options;
   const auto is_refused = [&](void (*change)(Options&)) {
     Options after = before;
@@ -134,7 +134,7 @@ TEST(MqttKeys, AReloadChangesCertificatesButNotWhoMayConnect) {
     return !Compare(before, after).Refusal().empty();
   };
   EXPECT_FALSE(is_refused([](Options& o) { o.mqtt.tls.certificates = {{"a.pem", "a.key"}}; }));
-  EXPECT_TRUE(is_refused([](Options& o) { o.mqtt.tls.pinned_certs = {"00"}; }));
+  EXPECT_FALSE(is_refused([](Options& o) { o.mqtt.tls.pinned_certs = {"00"}; }));
   EXPECT_TRUE(is_refused([](Options& o) { o.mqtt.tls.timeout *= 2; }));
   EXPECT_TRUE(is_refused([](Options& o) { o.access.certificate_types = {"MQTT"}; }));
 }
