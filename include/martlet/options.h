@@ -112,8 +112,9 @@ struct ClusterOptions {
   std::chrono::nanoseconds write_deadline{0};  // write_deadline; 0: as for clients
   bool close_at_write_deadline = false;        // write_timeout: close
   std::chrono::nanoseconds accept_after_mesh{
-      0};          // accept_after_mesh; 0: clients are accepted at once
-  TlsOptions tls;  // tls; both sides always need a valid certificate
+      0};                          // accept_after_mesh; 0: clients are accepted at once
+  TlsOptions tls;                  // tls; both sides always need a valid certificate
+  std::string alternate_password;  // authorization.alternate_password; empty: none
   friend bool operator==(const ClusterOptions&, const ClusterOptions&) = default;
 };
 
@@ -143,6 +144,7 @@ struct GatewayOptions {
   bool close_at_write_deadline = false;        // write_timeout: close
   TlsOptions tls;                              // tls; both sides always need a valid certificate
   std::vector<RemoteGatewayOptions> remotes;   // gateways
+  std::string alternate_password;              // authorization.alternate_password; empty: none
   friend bool operator==(const GatewayOptions&, const GatewayOptions&) = default;
 };
 

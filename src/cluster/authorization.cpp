@@ -25,12 +25,18 @@ bool Authorization::Check(Link& link) {
   if (settings.user.empty()) return Decide(link, true);
   const bool user_is_right = SameSecret(link.user, settings.user);
   if (!settings.password_is_hashed) {
-    return Decide(link, SameSecret(link.password, settings.password) && user_is_right);
+    const bool is_alternate = !settings.alternate_password.empty() &&
+                              SameSecret(link.password, settings.alternate_password);
+    return Decide(link,
+                  (SameSecret(link.password, settings.password) || is_alternate) && user_is_right);
   }
   if (!user_is_right) return Decide(link, false);
   link.check = ++checks_;
-  core_.Do(CheckPassword{
-      .link = link.id, .check = link.check, .password = link.password, .hash = settings.password});
+  core_.Do(CheckPassword{.link = link.id,
+                         .check = link.check,
+                         .password = link.password,
+                         .hash = settings.password,
+                         .alternate_hash = settings.alternate_password});
   return false;
 }
 

@@ -84,7 +84,8 @@ struct Settings {
   int64_t reconnect_error_reports = 1;
   std::string user;  // cluster authorization; empty: none
   std::string password;
-  bool password_is_hashed = false;  // with bcrypt
+  std::string alternate_password;   // accepted too, but never sent; empty: none
+  bool password_is_hashed = false;  // both, with bcrypt
   // With either of these, the certificate is the login: see certificate_login.h.
   bool maps_certificates = false;
   bool checks_known_urls = false;
@@ -209,6 +210,7 @@ struct CheckPassword {
   uint64_t check = 0;
   std::string password;
   std::string hash;
+  std::string alternate_hash;  // empty: none
 };
 /// Send bytes to a link.
 struct Send {

@@ -115,11 +115,13 @@ void Handshake::BeginDialled(LinkId id, Dialer::Reached reached) {
 
 void Handshake::OnConnect(Link& link, const proto::RouteConnect& connect) {
   if (link.dialled) return core_.Do(Proceed{.link = link.id});
+  link.user = connect.user;
+  link.password = connect.pass;
+  // It has been admitted, so only a reload checks this login.
+  if (link.up()) return core_.Say(LogLevel::kDebug, link, "Login renewed");
   core_.links().alarms().Clear({Links::Due::kAuthentication, link.id});
   link.hides_leaf_port = !connect.lnoc && !connect.ln;
   Greet(link);
-  link.user = connect.user;
-  link.password = connect.pass;
   link.connect = connect;
   if (authorization_.Check(link)) OnAuthorized(link);
 }
@@ -162,6 +164,18 @@ void Handshake::ReloadAuthorization() {
     // from there protects nothing, and splits the cluster until the peer has reloaded too.
     if (!checks_all && link.up() && IsFromConfiguredPeer(core_, link)) continue;
     if ((link.connect_came || link.connect) && authorization_.Check(link)) OnAuthorized(link);
+  }
+}
+
+void Handshake::RenewLogins() {
+  const Settings& settings = core_.settings();
+  for (auto& [id, link] : core_.links().all()) {
+    if (!link.dialled || !link.up() || !link.url.has_user) continue;
+    if (!link.configured) {
+      link.url.user = settings.user;
+      link.url.password = PasswordToSend(settings);
+    }
+    core_.SendTo(link, OwnConnect(settings, link.url));
   }
 }
 

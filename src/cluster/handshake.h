@@ -50,6 +50,9 @@ class Handshake {
   void OnTimeout(Link& link);
   /// User or password have changed: closes the links of peers that connected with the old ones.
   void ReloadAuthorization();
+  /// Repeats the CONNECT of dialled links, so that they stay when their peers stop accepting the
+  /// previous one.
+  void RenewLogins();
 
  private:
   void OnAuthorized(Link& link);

@@ -324,10 +324,17 @@ void Mesh::State::Reload(Settings new_settings) {
   if (settings.compression.mode != before.compression.mode) compression_.Reload();
   CloseRemovedRoutes(before);
   isolation_.Reload(before);
-  if (settings.user != before.user || settings.password != before.password ||
+  // A peer that is no longer listed may have stayed with an earlier password.
+  const bool routes_differ = !std::ranges::equal(settings.routes, before.routes, SameUrl);
+  if (routes_differ || settings.user != before.user || settings.password != before.password ||
+      settings.alternate_password != before.alternate_password ||
       settings.maps_certificates != before.maps_certificates || settings.checks_known_urls ||
       before.checks_known_urls) {
     handshake_.ReloadAuthorization();
+  }
+  if (!settings.alternate_password.empty() &&
+      (settings.password != before.password || routes_differ)) {
+    handshake_.RenewLogins();
   }
   if (settings.import != before.import || settings.exports != before.exports) ReloadPermissions();
   // The reference tells new addresses to whoever connects next. Its servers do not listen here,

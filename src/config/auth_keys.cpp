@@ -364,6 +364,12 @@ constexpr Key<Authorization> kAuthorizationKeys[] = {
      &Read<&Authorization::proxy_required>,
      "Accept the single user or token only through a trusted proxy",
      {225, "ProxyRequired", &show::In<&Options::access, &AccessOptions::proxy_required>}},
+    {{"alternate_password"},
+     "string",
+     "",
+     kHot,
+     &Read<&Authorization::alternate_password>,
+     "Only in cluster and gateway: a second password that is accepted during a rotation"},
 };
 
 constexpr Key<Authorization> kSimpleKeys[] = {
@@ -412,6 +418,8 @@ void DropPasswordVariable(const Map& map, Authorization& auth) {
 void CheckProtection(const Entry& entry, const Authorization& auth) {
   const bool has_users = (auth.users && !auth.users->empty()) || !auth.nkeys.empty();
   const bool has_one = !auth.user.empty() || !auth.token.empty();
+  if (!auth.alternate_password.empty())
+    entry.Error("alternate_password applies only to cluster and gateway");
   if (!auth.password.empty() && !has_one) entry.Needs("a password without a user");
   if (!HasRules(auth.default_permissions) || has_users) return;
   if (!has_one) return entry.Needs("permissions without users");

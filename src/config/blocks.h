@@ -75,8 +75,9 @@ struct Authorization {
   std::string user;
   std::string password;
   std::string token;
-  std::string nkey;     // for leaf nodes
-  std::string account;  // for leaf nodes
+  std::string alternate_password;  // for routes and gateways
+  std::string nkey;                // for leaf nodes
+  std::string account;             // for leaf nodes
   double timeout_seconds = 0;
   std::optional<std::vector<User>> users;  // without users that have nkeys
   std::vector<User> nkeys;
@@ -101,6 +102,7 @@ struct Cluster {
   Listen listen;
   std::string user;
   std::string password;
+  std::string alternate_password;
   double auth_timeout_seconds = 0;
   std::optional<Permissions> permissions;
   std::vector<base::Url> routes;

@@ -16,6 +16,7 @@ void ReadClusterAuthorization(const Entry& entry, Cluster& cluster) {
   if (auth.proxy_required) entry.Needs("trusted proxies between servers");
   cluster.user = auth.user;
   cluster.password = auth.password;
+  cluster.alternate_password = auth.alternate_password;
   cluster.auth_timeout_seconds = auth.timeout_seconds;
   if (!auth.default_permissions) return;
   if (const std::string wrong = CheckClusterPermissions(*auth.default_permissions);
@@ -127,6 +128,7 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   options.connect_backoff = cluster.connect_backoff;
   options.user = cluster.user;
   options.password = cluster.password;
+  options.alternate_password = cluster.alternate_password;
   options.tls = TlsBetweenServers(cluster.tls);
   if (cluster.auth_timeout_seconds > 0) {
     options.auth_timeout = DurationOf(cluster.auth_timeout_seconds);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "auth/bcrypt.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
 
@@ -41,6 +42,15 @@ std::string CheckLogin(const Listener& own, const AccessOptions& access,
   return {};
 }
 
+// `Block` is ClusterOptions or GatewayOptions.
+template <class Block>
+std::string CheckAlternatePassword(const Block& block, const std::string& prefix) {
+  if (block.alternate_password.empty()) return {};
+  if (block.password.empty()) return prefix + "alternate_password needs a user and a password";
+  if (auth::IsBcrypt(block.password) == auth::IsBcrypt(block.alternate_password)) return {};
+  return prefix + "password and alternate_password must be both plain or both hashed";
+}
+
 std::string CheckAlgorithms(const Options& options) {
   const std::vector<std::string>& allowed = options.allowed_algorithms;
   if (!allowed.empty() && std::none_of(allowed.begin(), allowed.end(), auth::IsEd25519Name)) {
@@ -71,6 +81,10 @@ std::string CheckCredentials(const Options& options) {
   const ClusterOptions& cluster = options.cluster;
   if (cluster.port != 0 && cluster.user.empty() && !cluster.password.empty()) {
     return "cluster: a password needs a user";
+  }
+  for (const std::string& wrong : {CheckAlternatePassword(cluster, "cluster: "),
+                                   CheckAlternatePassword(options.gateway, "gateway: ")}) {
+    if (!wrong.empty()) return wrong;
   }
   if (access.proxy_required && access.user.empty() && access.token.empty()) {
     const bool covered = !access.users.empty() &&

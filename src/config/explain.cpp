@@ -55,8 +55,8 @@ std::string WithoutUserInfo(std::string url) {
 
 // `key` is in lower case.
 std::string FileValue(const std::string& key, const Value& value) {
-  if (key == "pass" || key == "password" || key == "token" || key == "default_sentinel" ||
-      key.ends_with("encryption_key")) {
+  if (key == "pass" || key == "password" || key == "alternate_password" || key == "token" ||
+      key == "default_sentinel" || key.ends_with("encryption_key")) {
     return "\"[REDACTED]\"";
   }
   std::string items;

@@ -83,6 +83,7 @@ void ReadGatewayAuthorization(const Entry& entry, GatewayOptions& gateway) {
   if (auth.default_permissions) entry.Ignored("has permissions, which do not apply to gateways");
   gateway.user = auth.user;
   gateway.password = auth.password;
+  gateway.alternate_password = auth.alternate_password;
   gateway.auth_timeout = DurationOf(auth.timeout_seconds);
 }
 

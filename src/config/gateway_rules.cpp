@@ -101,7 +101,8 @@ namespace show {
 
 std::string GatewayAuthorization(const Options& options) {
   const GatewayOptions& gateway = options.gateway;
-  return gateway.user + " " + Secret(gateway.password) + " " + Text(gateway.auth_timeout);
+  return gateway.user + " " + Secret(gateway.password) + Secret(gateway.alternate_password) + " " +
+         Text(gateway.auth_timeout);
 }
 
 std::string GatewayRemotes(const Options& options) {

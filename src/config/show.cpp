@@ -186,7 +186,7 @@ std::string ClusterRest(const Options& options) {
          " no_advertise=" + Text(cluster.no_advertise) +
          " connect_retries=" + Text(cluster.connect_retries) +
          " connect_backoff=" + Text(cluster.connect_backoff) + " user=" + cluster.user +
-         " password=" + (cluster.password.empty() ? "" : DigestOfText(cluster.password)) +
+         " password=" + Secret(cluster.password) + Secret(cluster.alternate_password) +
          " auth_timeout=" + Text(cluster.auth_timeout) + " import=" + RulesText(cluster.import) +
          " export=" + RulesText(cluster.exports) + " pool_size=" + Text(cluster.pool_size) +
          " accounts=" + Text(cluster.pinned_accounts) + " compression=" + cluster.compression +

@@ -16,7 +16,9 @@ namespace martlet::control {
 cluster::PasswordChecked CheckServerPassword(const cluster::CheckPassword& question) {
   return {.link = question.link,
           .check = question.check,
-          .right = auth::MatchesBcrypt(question.password, question.hash)};
+          .right = auth::MatchesBcrypt(question.password, question.hash) ||
+                   (!question.alternate_hash.empty() &&
+                    auth::MatchesBcrypt(question.password, question.alternate_hash))};
 }
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,

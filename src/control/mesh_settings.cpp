@@ -71,6 +71,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.reconnect_error_reports = options.reconnect_error_reports;
   settings.user = from.user;
   settings.password = from.password;
+  settings.alternate_password = from.alternate_password;
   settings.password_is_hashed = auth::IsBcrypt(from.password);
   settings.maps_certificates = from.tls.maps_to_user;
   settings.checks_known_urls = from.tls.checks_known_urls;

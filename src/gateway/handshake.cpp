@@ -76,6 +76,11 @@ void Handshake::OnDeadline(Link& link) {
 // CONNECT ----------------------------------------------------------------------------------------
 
 void Handshake::OnConnect(Link& link, const cluster::ConnectCame& event) {
+  if (link.up() && !link.is_outbound) {  // admitted, so only a reload checks this login
+    link.user = event.connect.user;
+    link.password = event.connect.pass;
+    return core_.Say(LogLevel::kDebug, link.id, "Login renewed");
+  }
   if (link.phase != Link::Phase::kAwaitsConnect) {
     const std::string text = "Unexpected CONNECT on a gateway connection";
     return core_.Refuse(link, text, text, CloseReason::kProtocolViolation);
@@ -124,14 +129,34 @@ bool Handshake::IsWelcome(Link& link) {
 
 void Handshake::CheckAgain(const GatewayOptions& before) {
   const GatewayOptions& options = core_.options();
-  if (options.user == before.user && options.password == before.password &&
-      options.tls == before.tls && options.remotes == before.remotes) {
+  const bool has_same_passwords = options.password == before.password &&
+                                  options.alternate_password == before.alternate_password;
+  if (options.user == before.user && has_same_passwords && options.tls == before.tls &&
+      options.remotes == before.remotes) {
     return;
   }
-  if (options.password != before.password) login_.OnReload();
+  if (!has_same_passwords) login_.OnReload();
   for (auto& [id, link] : core_.links) {
     if (link.is_outbound || link.closing() || link.phase == Link::Phase::kAwaitsConnect) continue;
     if (login_.Check(link)) OnLoggedIn(link);
+  }
+}
+
+void Handshake::RenewLogins() {
+  for (auto& [name, remote] : core_.remotes) {
+    Link* const link = core_.FindOpen(remote.outbound);
+    const std::vector<base::Url> urls = remote.Urls();
+    // The address of the last attempt has the previous login. An upgrade forgets it.
+    const auto same = remote.url.host.empty()
+                          ? urls.begin()
+                          : std::ranges::find(urls, remote.url.host, &base::Url::host);
+    if (same != urls.end()) remote.url = *same;
+    if (link == nullptr) continue;
+    login_.Choose(remote, *link);
+    if (!link->up()) continue;  // its first CONNECT is yet to come
+    own_info_.SendConnect(*link);
+    link->user.clear();
+    link->password.clear();
   }
 }
 

@@ -29,6 +29,9 @@ class Handshake {
 
   /// After a reload: closes the inbound links that would not be let in now.
   void CheckAgain(const GatewayOptions& before);
+  /// Repeats the CONNECT of outbound links, so that they stay when their peers stop accepting the
+  /// previous password.
+  void RenewLogins();
   /// After an upgrade, for a link that is up.
   void Resume(Link& link);
 

@@ -20,8 +20,12 @@ bool Login::Check(Link& link) {
   if (cluster::LogsInByCertificate(options.tls)) return Decide(link, IsCertificateRight(link));
   if (options.user.empty()) return Decide(link, true);
   const bool is_user_right = base::SameSecret(link.user, options.user);
-  if (!core_.settings.password_is_hashed)
-    return Decide(link, base::SameSecret(link.password, options.password) && is_user_right);
+  if (!core_.settings.password_is_hashed) {
+    const bool is_alternate = !options.alternate_password.empty() &&
+                              base::SameSecret(link.password, options.alternate_password);
+    return Decide(
+        link, (base::SameSecret(link.password, options.password) || is_alternate) && is_user_right);
+  }
   if (!is_user_right) return Decide(link, false);
   if (known_password_ && base::SameSecret(link.password, *known_password_))
     return Decide(link, true);
@@ -32,8 +36,11 @@ bool Login::Check(Link& link) {
   }
   ++open_checks_;
   link.check = ++last_check_;
-  core_.Do(cluster::CheckPassword{
-      .link = link.id, .check = link.check, .password = link.password, .hash = options.password});
+  core_.Do(cluster::CheckPassword{.link = link.id,
+                                  .check = link.check,
+                                  .password = link.password,
+                                  .hash = options.password,
+                                  .alternate_hash = options.alternate_password});
   return false;
 }
 
@@ -43,7 +50,8 @@ Link* Login::OnChecked(const cluster::PasswordChecked& event) {
   // A reload may have brought another password since.
   if (link == nullptr || link->check == 0 || link->check != event.check) return nullptr;
   if (!Decide(*link, event.right)) return nullptr;
-  known_password_ = link->password;
+  // A link that is up may have replaced the password that was checked.
+  if (!link->up()) known_password_ = link->password;
   return link;
 }
 

@@ -149,6 +149,10 @@ void Gateways::State::Reload(Settings settings) {
   }
   Configure(before.options);
   handshake_.CheckAgain(before.options);
+  if (!options.alternate_password.empty() &&
+      (options.password != before.options.password || options.remotes != before.options.remotes)) {
+    handshake_.RenewLogins();
+  }
   own_info_.Update();
   if (options == before.options) return;
   for (auto& [name, remote] : core_.remotes) {

@@ -34,6 +34,7 @@ std::string ApplyClusterUrl(const std::string& text, ClusterOptions& cluster) {
   if (url->user.empty() && url->password.empty()) return {};
   cluster.user = url->user;
   cluster.password = url->password;
+  cluster.alternate_password.clear();
   return {};
 }
 

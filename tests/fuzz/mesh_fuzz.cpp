@@ -190,8 +190,8 @@ class Driver {
     if (what == 'E') return Give(ErrorCame{.link = link, .text = std::string(line)});
     if (what == 'C') {
       auto connect = proto::ReadRouteConnect(line);
-      if (!connect.ok() || state.registered) return;  // its session drops a late one
-      state.stands = true;
+      if (!connect.ok()) return;
+      state.stands = !state.registered;
       Give(ConnectCame{.link = link, .connect = *std::move(connect)});
     } else if (what == 'I') {
       auto info = proto::ReadRouteInfo(line);

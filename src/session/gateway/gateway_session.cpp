@@ -194,11 +194,11 @@ void GatewaySession::Execute(const proto::RouteOp& op) {
 }
 
 void GatewaySession::OnConnect(std::string_view text) {
-  if (is_outbound() || std::exchange(connect_came_, true)) return;
+  if (is_outbound() || (std::exchange(connect_came_, true) && !is_registered_)) return;
   absl::StatusOr<proto::RouteConnect> connect = proto::ReadRouteConnect(text);
   if (!connect.ok())
     return Refuse(std::string(connect.status().message()), CloseReason::kProtocolViolation);
-  Pause(Wait::kControl);
+  if (!is_registered_) Pause(Wait::kControl);
   host_.Report(cluster::ConnectCame{id(), *std::move(connect), tls_});
 }
 

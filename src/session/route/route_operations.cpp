@@ -168,8 +168,8 @@ void RouteSession::OnConnect(std::string_view text) {
     Log(LogLevel::kError, std::string(connect.status().message()));
     return Close(CloseReason::kProtocolViolation);
   }
-  if (registered_ || solicited_) return;  // has been said, or is nothing that acceptors say
-  Pause(Wait::kControl);
+  if (solicited_) return;  // acceptors send none
+  if (!registered_) Pause(Wait::kControl);
   host_.OnRouteConnect(*std::move(connect));
 }
 

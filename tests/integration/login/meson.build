@@ -3,6 +3,8 @@ test('login', python3,
   args: pytest + files('test_callout.py', 'test_jwt_changes.py', 'test_jwt_login.py', 'test_kept_rights.py'),
   suite: 'integration')
 
+test('revocation', python3, args: pytest + files('test_revocation.py'), suite: 'integration')
+
 # The sanitizers take a sample of these matrices.
 foreach name : ['identities', 'secret_rotation']
   foreach part : sanitizer == 'none' ? ['1/3', '2/3', '3/3'] : ['1/7']

@@ -32,6 +32,7 @@ BEARER = user_jwt(ACCOUNT, Key("user"), {"bearer_token": True})
 BLOCKS = {
     "Top level": "%s",
     "authorization": "authorization {%s}",
+    "authorization.alternate_password only": "cluster {name: c, listen: 127.0.0.1:-1, authorization {%s}}",
     "users": "authorization {users: [{%s}]}",
     "permissions": "authorization {users: [{user: a, password: pw, permissions {%s}}]}",
     "tls": "tls {timeout: 30\n%s}",
@@ -160,6 +161,7 @@ CASES = {
         "user": ("a", "b", p.logins, "password: pw"),
         "password": ("pw", "other", p.logins, "user: a"),
         "token": ("t", "other", p.logins),
+        "alternate_password": (None, "other", p.published, "user: r, password: pw"),
         "timeout": (None, 5, p.varz("auth_timeout")),
         "users": (None, USERS, p.logins),
         "default_permissions": (None, "{publish: b}", LONG_PUB, f"users: {USERS}"),
