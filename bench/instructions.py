@@ -24,6 +24,7 @@ BATCH = 500
 FEW_BATCHES = 4
 RESTRICTED = """authorization { users: [{user: u, password: p, permissions: {
   publish: {allow: "bench.>", deny: "secret.>"}, subscribe: {allow: "bench.>", deny: "secret.>"}}}] }"""
+CLUSTERED = 'cluster {name: c, listen: "127.0.0.1:-1", pool_size: -1, compression: off}'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +37,7 @@ class Scenario:
     shards: int = 1
     config: str = ""
     size: int = BATCH  # of a batch
+    routed: bool = False  # the subscriber is on another server, which this program plays
 
     def batch(self) -> bytes:
         lines = []
@@ -57,6 +59,7 @@ SCENARIOS = [
     Scenario("two-shards-queue", queue="q", subscribers=4, reply=True, shards=2),
     # One subject: collisions in the permission cache would differ from one process to the next.
     Scenario("permissions", reply=True, config=RESTRICTED),
+    Scenario("route", subjects=50, reply=True, routed=True, config=CLUSTERED),
 ]
 
 
@@ -69,7 +72,7 @@ def exchange(client: socket.socket, data: bytes = b"") -> int:
         received += chunk
         if not chunk or b"-ERR" in chunk:
             raise RuntimeError(f"the server refused the client: {received[-200:]!r}")
-    return received.count(b"MSG bench.")
+    return received.count(b" bench.")
 
 
 def connections_by_shard(monitor_port: int) -> list[int]:
@@ -78,7 +81,15 @@ def connections_by_shard(monitor_port: int) -> list[int]:
         return list(json.load(monitor.getresponse())["tuning"]["shard_connections"])
 
 
-def publish(port: int, monitor_port: int, scenario: Scenario, batches: int) -> None:
+def subscribe_as_route(port: int) -> socket.socket:
+    route = socket.create_connection(("127.0.0.1", port), TIMEOUT_SECONDS)
+    route.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    exchange(route, b'CONNECT {"verbose":false,"name":"peer","cluster":"c"}\r\n'
+                    b'INFO {"server_id":"peer","server_name":"peer","cluster":"c","proto":1}\r\nRS+ $G bench.*\r\n')
+    return route
+
+
+def publish(port: int, monitor_port: int, route_port: int, scenario: Scenario, batches: int) -> None:
     """Warms up, then sends few messages, then `batches` more than that. A new connection ends each phase."""
     with contextlib.ExitStack() as stack:
         def connect() -> socket.socket:
@@ -96,9 +107,12 @@ def publish(port: int, monitor_port: int, scenario: Scenario, batches: int) -> N
                     return client
 
         publisher = connect_to(0)
-        subscribers = [connect_to(number % scenario.shards) for number in range(scenario.subscribers)]
-        for subscriber in subscribers:
-            exchange(subscriber, f"SUB bench.* {scenario.queue} 1\r\n".encode())
+        if scenario.routed:
+            subscribers = [stack.enter_context(subscribe_as_route(route_port))]
+        else:
+            subscribers = [connect_to(number % scenario.shards) for number in range(scenario.subscribers)]
+            for subscriber in subscribers:
+                exchange(subscriber, f"SUB bench.* {scenario.queue} 1\r\n".encode())
         batch = scenario.batch()
         expected = scenario.size * (1 if scenario.queue else scenario.subscribers)
         for phase in (FEW_BATCHES, FEW_BATCHES, FEW_BATCHES + batches):
@@ -132,7 +146,8 @@ def per_message(program: str, scenario: Scenario, batches: int) -> float:
                 port = wait_for_port(server, log, "client connections")
                 if "does not spin" not in log.read_text():
                     raise RuntimeError(f"the server spins, which would count as work:\n{log.read_text()}")
-                publish(port, wait_for_port(server, log, "http monitor"), scenario, batches)
+                route_port = wait_for_port(server, log, "route connections") if scenario.routed else 0
+                publish(port, wait_for_port(server, log, "http monitor"), route_port, scenario, batches)
             finally:
                 server.kill()
         dumps = sorted(counts.parent.glob("counts.*"), key=lambda path: int(path.suffix[1:]))

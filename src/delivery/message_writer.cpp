@@ -235,8 +235,8 @@ void AppendWords(std::initializer_list<std::string_view> words, LineText& text) 
   out.Commit(static_cast<size_t>(to - start));
 }
 
-void AppendRouteMessage(const Message& message, std::string_view account, std::string_view queues,
-                        bool headers, Outbound& out) {
+[[gnu::flatten]] void AppendRouteMessage(const Message& message, std::string_view account,
+                                         std::string_view queues, bool headers, Outbound& out) {
   AppendForServer(message, {"RMSG ", "HMSG ", account, {}}, queues, {}, headers, out);
 }
 

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "base/contains_byte.h"
 #include "delivery/gateway_recipient.h"
 #include "delivery/leaf_output.h"
 #include "delivery/leaf_peer.h"
@@ -25,9 +26,8 @@ std::string PassedOn(uint32_t rank, std::string_view queue) {
 // In a PUB a CR belongs to its subject, but between servers it separates fields. The peer would
 // close the connection, or read a subject or a reply that no permission has judged.
 bool PeerWouldMisread(const Message& message) {
-  const auto has_return = [](std::string_view text) { return text.find('\r') != text.npos; };
-  return has_return(message.subject) || has_return(message.reply) ||
-         has_return(message.shown_subject);
+  return base::ContainsByte(message.subject, '\r') || base::ContainsByte(message.reply, '\r') ||
+         base::ContainsByte(message.shown_subject, '\r');
 }
 
 }  // namespace
