@@ -14,6 +14,7 @@
 #include "base/memory_guard.h"
 #include "base/pages.h"
 #include "delivery/accounts.h"
+#include "delivery/link_directory.h"
 
 namespace martlet::delivery {
 
@@ -65,6 +66,7 @@ class Interconnect {
 
   /// Shared by all members.
   Accounts& accounts() { return accounts_; }
+  LinkDirectory& routes() { return routes_; }
   /// The same.
   base::MemoryGuard& memory() { return memory_; }
 
@@ -169,6 +171,7 @@ class Interconnect {
 
   const unsigned members_;
   Accounts accounts_;
+  LinkDirectory routes_;
   base::MemoryGuard memory_;
   std::unique_ptr<Done[]> done_;
   std::vector<base::Pages> pages_;  // of the rings between shards, if they have huge pages

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "delivery/leaf_peer.h"
+#include "delivery/member_mark.h"
 #include "delivery/message_writer.h"
 #include "delivery/protocol_trace.h"
 
@@ -36,6 +37,15 @@ void LeafOutput::Deliver(const Message& message, std::string_view queues, bool t
   if (connection_.Logs(base::LogLevel::kTrace)) [[unlikely]]
     connection_.Log(base::LogLevel::kTrace, TraceOut("LMSG " + std::string(message.subject)));
   AfterAppend();
+}
+
+void LeafOutput::DeliverMarked(Message message, std::string_view queues, bool takes_headers) {
+  // A response with a prefix has taken no route, and is meant to come back.
+  if (!queues.starts_with(kGatewayMark)) {
+    const std::string& account = connection_.core().accounts[account_].name;
+    SetTrail(message, message.trail(), MemberMark(member_, account, message.subject), trail_);
+  }
+  Deliver(message, queues, takes_headers);
 }
 
 void LeafOutput::AppendResponse(Message message, std::string_view queues, bool takes_headers) {

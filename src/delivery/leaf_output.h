@@ -1,7 +1,9 @@
 // Writes what goes to a leaf node or a hub.
 #pragma once
 
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "delivery/message.h"
 #include "delivery/recipient.h"
@@ -30,7 +32,15 @@ class LeafOutput {
   /// A message or a run; `queues` are the groups that are to get it there, maybe behind a
   /// kGatewayMark.
   void Deliver(const Message& message, std::string_view queues, bool takes_headers);
+  /// The same with this server's mark; see member_mark.h. REQUIRES: marks().
+  void DeliverMarked(Message message, std::string_view queues, bool takes_headers);
 
+  /// This server's hash, and the link's account. An empty hash: the hub leads to no other member.
+  void SetMember(std::string hash, AccountId account) {
+    member_ = std::move(hash);
+    account_ = account;
+  }
+  bool marks() const { return !member_.empty(); }
   Recipient& connection() const { return connection_; }
   size_t pending_bytes() const {
     return compressed_.pending_bytes() + connection_.outbound().pending_bytes();
@@ -44,6 +54,9 @@ class LeafOutput {
 
   Recipient& connection_;
   S2Output compressed_;
+  std::string member_;
+  AccountId account_ = 0;
+  std::string trail_;
 };
 
 }  // namespace martlet::delivery

@@ -7,6 +7,7 @@
 #include "delivery/leaf_output.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
+#include "delivery/route_exports.h"
 #include "delivery/route_recipient.h"
 #include "proto/route_parser.h"
 
@@ -177,13 +178,18 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
     return core_.stats.lost_routes.Add(message.count);
   LeafOutput& output = *found->second.output;
   const LeafPeer& peer = *found->second.peer;
+  const auto send = [&](const Message& sent) {
+    if (output.marks() && ReachesRoutes(message, source, *core_.options)) [[unlikely]]
+      return output.DeliverMarked(sent, queues, peer.takes_headers);
+    output.Deliver(sent, queues, peer.takes_headers);
+  };
   if (peer.import == nullptr) {
-    output.Deliver(message, queues, peer.takes_headers);
+    send(message);
   } else {
     Message imported = message;
     imported.subject = peer.import->ToLocal(message.subject, renamed_);
     SetTrail(imported, message.trail(), core_.TrailStepFor(message), trail_);
-    output.Deliver(imported, queues, peer.takes_headers);
+    send(imported);
   }
   local_.Pace(output.connection(), output.pending_bytes(), source);
 }

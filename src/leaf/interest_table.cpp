@@ -31,6 +31,16 @@ uint32_t AsTold(uint64_t weight, std::string_view queue) {
   return static_cast<uint32_t>(std::min<uint64_t>(weight, queue.empty() ? 1 : INT32_MAX));
 }
 
+ImportDepths DepthsAsTold(uint64_t weight, ImportDepths imported, std::string_view queue) {
+  if (weight == 0) return {};
+  imported.weights[0] = AsTold(weight - std::min<uint64_t>(weight, imported.Total()), queue);
+  return queue.empty() ? imported.Nearest() : imported;
+}
+
+// Interest that has gone to a leaf never goes to a hub again. So a cycle keeps its direction, and
+// a link needs the depths of only this holder.
+Holder HolderInCycle(bool is_spoke) { return is_spoke ? Holder::kDownlink : Holder::kUplink; }
+
 }  // namespace
 
 bool InterestTable::Hears(unsigned kind, Holder holder, std::string_view subject) {
@@ -81,7 +91,7 @@ InterestTable::Place InterestTable::Find(std::string_view key) {
 }
 
 void InterestTable::Set(const Share& share, std::string_view subject, std::string_view queue,
-                        uint32_t weight) {
+                        uint32_t weight, const ImportDepths& depths) {
   SetKey(subject, queue);
   Place place = Find(key_);
   if (place.entry == place.home->end()) {
@@ -90,10 +100,58 @@ void InterestTable::Set(const Share& share, std::string_view subject, std::strin
   }
   const Entry& entry = place.entry->second;
   int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));
-  if (delta == 0) return;
-  Change(entry, share.id << 1U, delta);
+  if (delta != 0) Change(entry, share.id << 1U, delta);
   if (delta > 0 && has_inherited()) delta -= TakeInherited(entry, share, delta);
+  if (!imported_.empty() || depths.IsImported()) ChangeDepths(*place.entry, share, delta, depths);
   if (delta != 0) Apply(place, share, delta);
+}
+
+bool InterestTable::IsImported(const Share& share, std::string_view subject,
+                               std::string_view queue) {
+  if (imported_.empty()) return false;
+  SetKey(subject, queue);
+  const Place place = Find(key_);
+  return place.entry != place.home->end() &&
+         ImportedOf(place.entry->second, share.id << 1U).IsImported();
+}
+
+ImportDepths InterestTable::ImportedOf(const Entry& entry, uint64_t id) const {
+  const auto found = imported_.find({entry.number, id});
+  return found == imported_.end() ? ImportDepths() : found->second;
+}
+
+void InterestTable::SetImported(const Entry& entry, uint64_t id, const ImportDepths& depths) {
+  if (depths.IsImported()) {
+    imported_[{entry.number, id}] = depths;
+  } else {
+    imported_.erase({entry.number, id});
+  }
+}
+
+void InterestTable::ChangeDepths(const Entries::value_type& changed, const Share& share,
+                                 int64_t delta, ImportDepths depths) {
+  const auto& [key, entry] = changed;
+  const auto [subject, queue] = SplitKey(key);
+  depths.weights[0] = 0;
+  ImportDepths of_holder = ImportedOf(entry, OriginKey(0, share.holder));
+  of_holder.Replace(ImportedOf(entry, share.id << 1U), depths);
+  for (unsigned kind = 0; kind < listeners_.size(); ++kind) {
+    const Holder holder = HolderInCycle((kind & kSpoke) != 0);
+    if (!Hears(kind, holder, subject) || !Hears(kind, share.holder, subject)) continue;
+    const ImportDepths had = ImportedOf(entry, OriginKey(0, holder));
+    const ImportDepths& has = holder == share.holder ? of_holder : had;
+    if (!had.IsImported() && !has.IsImported()) continue;
+    for (Listener* const listener : listeners_[kind]) {
+      if (listener->origin_ == share.origin) continue;
+      if (entry.number < listener->knows_from_ && key > listener->told_) continue;
+      const uint64_t weight = WeightFor(*listener, entry, subject);
+      const ImportDepths before = DepthsAsTold(weight, had, queue);
+      const ImportDepths now = DepthsAsTold(weight + static_cast<uint64_t>(delta), has, queue);
+      if (now != before && now.Total() != 0) listener->TellDepths({subject, queue, now});
+    }
+  }
+  SetImported(entry, share.id << 1U, depths);
+  SetImported(entry, OriginKey(0, share.holder), of_holder);
 }
 
 void InterestTable::AddWeight(Entry& entry, const Share& share, int64_t delta) {
@@ -176,6 +234,12 @@ bool InterestTable::Continue(Listener& listener, size_t entries) {
     if (entry.number >= listener.knows_from_) continue;
     const auto [subject, queue] = SplitKey(key);
     const uint64_t weight = WeightFor(listener, entry, subject);
+    const Holder holder = HolderInCycle((listener.kind_ & kSpoke) != 0);
+    if (!imported_.empty() && Hears(listener.kind_, holder, subject)) {
+      const ImportDepths depths =
+          DepthsAsTold(weight, ImportedOf(entry, OriginKey(0, holder)), queue);
+      if (depths.IsImported()) listener.TellDepths({subject, queue, depths});
+    }
     if (weight > 0) listener.Tell(subject, queue, AsTold(weight, queue));
   }
   listener.knows_from_ = 0;

@@ -14,6 +14,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include "handover/fields.h"
+#include "leaf/import_depths.h"
 
 namespace martlet::leaf {
 
@@ -54,6 +55,8 @@ class InterestTable {
         : kind_((is_spoke ? kSpoke : 0) | (is_isolated ? kIsolated : 0)), origin_(origin) {}
     /// A plain filter begins with 1 and ends with 0. It must not call the table.
     virtual void Tell(std::string_view subject, std::string_view queue, uint32_t weight) = 0;
+    /// In front of that, or alone if the weight stays.
+    virtual void TellDepths(const DepthsLine& line) = 0;
 
    protected:
     ~Listener() = default;
@@ -69,7 +72,11 @@ class InterestTable {
   };
 
   /// The share's weight from now on; 0: it has none. Repeating a call changes nothing.
-  void Set(const Share& share, std::string_view subject, std::string_view queue, uint32_t weight);
+  /// `depths` divides the weight of a link's share.
+  void Set(const Share& share, std::string_view subject, std::string_view queue, uint32_t weight,
+           const ImportDepths& depths = {});
+  /// Whether a part of the share has passed imports.
+  bool IsImported(const Share& share, std::string_view subject, std::string_view queue);
   /// Whether anybody wants the filter.
   bool Has(std::string_view subject, std::string_view queue);
 
@@ -132,12 +139,19 @@ class InterestTable {
   uint64_t SumOf(const Entry& entry, uint64_t id) const;
   uint64_t WeightFor(const Listener& listener, const Entry& entry, std::string_view subject) const;
   void TellChange(const Entries::value_type& changed, const Share& share, int64_t delta);
+  ImportDepths ImportedOf(const Entry& entry, uint64_t id) const;
+  void SetImported(const Entry& entry, uint64_t id, const ImportDepths& depths);
+  // Before `delta` is applied.
+  void ChangeDepths(const Entries::value_type& changed, const Share& share, int64_t delta,
+                    ImportDepths depths);
 
   // Apart, so that an isolated link does not have to pass what thousands of others want.
   Entries of_cluster_;  // that this server or a peer wants for itself
   Entries of_links_;    // the rest
   // By the entry's number and a share's id, or an origin and holder.
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> sums_;
+  // The parts of weights from depth 1 on. By the entry's number, and a share's id or a holder.
+  absl::flat_hash_map<std::pair<uint64_t, uint64_t>, ImportDepths> imported_;
   // By the entry's number, and an origin and holder.
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, Inherited> inherited_;
   std::array<std::vector<Listener*>, 4> listeners_;  // by kind

@@ -1,7 +1,7 @@
-// A strange server's INFO or CONNECT on a link.
+// A strange server's INFO, CONNECT or +OK on a link.
 //
-// Input: the JSON; it is read as both. Held to be true: what is read, written by us and read again,
-// is the same; and an error about it is one line.
+// Input: the argument; it is read as each. Held to be true: what is read, written by us and read
+// again, is the same; and an error about it is one line.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "input.h"
 #include "leaf/handshake/objections.h"
+#include "leaf/import_depths.h"
 #include "proto/leaf_info.h"
 
 namespace martlet::leaf {
@@ -49,6 +50,15 @@ void CheckLeafConnect(std::string_view text) {
   CheckVerdict(CheckConnect(*connect, "C", "2.10.0"), connect->cluster);
 }
 
+void CheckDepthsLine(std::string_view text) {
+  const auto line = DepthsLine::Parse(text.substr(0, text.find('\n')));
+  if (!line) return;
+  const std::string argument = ArgumentOf(line->Text());
+  const auto again = DepthsLine::Parse(argument);
+  CHECK(again && again->depths == line->depths && again->subject == line->subject &&
+        again->queue == line->queue);
+}
+
 }  // namespace
 }  // namespace martlet::leaf
 
@@ -56,5 +66,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view text = martlet::fuzz::Input(data, size).Rest();
   martlet::leaf::CheckLeafInfo(text);
   martlet::leaf::CheckLeafConnect(text);
+  martlet::leaf::CheckDepthsLine(text);
   return 0;
 }

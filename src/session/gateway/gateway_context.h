@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "delivery/link_directory.h"
 #include "delivery/young_interest.h"
 #include "session/gateway/gateway_board.h"
-#include "session/gateway/link_directory.h"
 #include "session/gateway/reply_router.h"
 
 namespace martlet::session {

@@ -48,15 +48,14 @@ std::string ReplyRouter::HashOf(std::string_view name) {
 
 const LinkDirectory::Entry* ReplyRouter::FindCluster(std::string_view hash) {
   for (const LinkDirectory::Entry& link : directory_.Read(links_)) {
-    if (link.gateway != nullptr && link.hash == hash) return &link;
+    if (link.hash == hash) return &link;
   }
   return nullptr;
 }
 
 subject::RouteKey ReplyRouter::RouteTo(std::string_view server_hash, subject::AccountId account) {
-  for (const LinkDirectory::Entry& link : directory_.Read(links_)) {
-    if (link.gateway == nullptr && link.hash == server_hash &&
-        link.accounts.Has(context_.accounts[account].name))
+  for (const LinkDirectory::Entry& link : context_.outbox.interconnect().routes().Read(routes_)) {
+    if (link.hash == server_hash && link.accounts.Has(context_.accounts[account].name))
       return link.key;
   }
   return 0;

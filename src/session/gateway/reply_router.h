@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "base/timer_wheel.h"
+#include "delivery/link_directory.h"
 #include "leaf/gateway_replies.h"
-#include "session/gateway/link_directory.h"
 #include "session/interest/remote_interest.h"
 
 namespace martlet::session {
@@ -69,6 +69,7 @@ class ReplyRouter {
   ShardContext& context_;
   const LinkDirectory& directory_;
   LinkDirectory::Copy links_;
+  LinkDirectory::Copy routes_;
   const std::string own_prefix_;
   const uint32_t own_mark_;       // see subject/ack_mark.h
   leaf::GatewayReplies replies_;  // each with its account's bytes at the end

@@ -18,18 +18,37 @@ namespace {
 constexpr leaf::Share kClientsShare = {.id = 0};
 constexpr leaf::Share kFixedShare = {.id = 1};
 
-}  // namespace
-
-std::string LoopSubject(const ShardContext& context, AccountId account) {
+std::string LoopDigits(uint64_t hash) {
   constexpr std::string_view kDigits =
       "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-  std::string subject(leaf::kLoopPrefix);
-  for (uint64_t half = 0; half < 2; ++half) {
-    uint64_t hash =
-        base::HashBytes(context.settings->info.server_id, uint64_t{account} << 1U | half);
-    for (int i = 0; i < 11; ++i, hash /= kDigits.size()) subject += kDigits[hash % kDigits.size()];
-  }
-  return subject;
+  std::string digits;
+  for (int i = 0; i < 11; ++i, hash /= kDigits.size()) digits += kDigits[hash % kDigits.size()];
+  return digits;
+}
+
+// The members of a cluster share the first half of their subjects.
+std::string LoopSubjectFront(const ShardContext& context, AccountId account) {
+  const uint64_t hash = context.options->cluster.port != 0
+                            ? base::HashBytes(context.cluster_name, 0)
+                            : base::HashBytes(context.server_id, uint64_t{account} << 1U);
+  return std::string(leaf::kLoopPrefix) + LoopDigits(hash);
+}
+
+std::string LoopSubjectBack(const ShardContext& context, AccountId account) {
+  return LoopDigits(base::HashBytes(context.server_id, uint64_t{account} << 1U | 1U));
+}
+
+}  // namespace
+
+// The cluster may have had another name then.
+bool IsOwnLoopSubject(const ShardContext& context, AccountId account, std::string_view subject) {
+  return subject.starts_with(leaf::kLoopPrefix) &&
+         subject.ends_with(LoopSubjectBack(context, account));
+}
+
+bool IsLoopSubjectOfCluster(const ShardContext& context, std::string_view subject) {
+  return subject.starts_with(leaf::kLoopPrefix) && context.options->cluster.port != 0 &&
+         subject.starts_with(LoopSubjectFront(context, subject::kGlobalAccount));
 }
 
 LeafBoard::Table* LeafBoard::Find(AccountId account) {
@@ -43,6 +62,8 @@ void LeafBoard::Join(LeafTraffic& link) {
   if (table == nullptr) {
     table = std::make_unique<Table>();
     BeginWalk(account, *table);
+  } else if (link.role().is_spoke) {
+    UpdateFixed(account, *table);  // the cluster may have a new name
   }
   table->interest.Add(link);
   telling_.push_back(&link);
@@ -99,7 +120,7 @@ void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
     if (interest.subject == subject::kShortAckFilter) return;  // links get the long form
     share = {.holder = leaf::Holder::kRoute, .id = share.id};
   }
-  table->interest.Set(share, interest.subject, interest.queue, interest.weight);
+  table->interest.Set(share, interest.subject, interest.queue, interest.weight, interest.depths);
 }
 
 void LeafBoard::OnAccountChanged(AccountId account) {
@@ -112,7 +133,7 @@ void LeafBoard::OnAccountChanged(AccountId account) {
 
 void LeafBoard::UpdateFixed(AccountId account, Table& table) {
   std::vector<std::string> fixed = leaf::DomainInterest(*context_.options);
-  fixed.push_back(LoopSubject(context_, account));
+  fixed.push_back(LoopSubjectFront(context_, account) + LoopSubjectBack(context_, account));
   if (context_.gateway != nullptr) fixed.emplace_back("_GR_.>");
   for (const char* const request : {"$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ",
                                     "$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.USER.INFO"}) {
@@ -144,10 +165,12 @@ void LeafBoard::Continue() {
 
 void LeafBoard::ContinueWalk() {
   walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](const subject::Filter& filter) {
-    const Table* const table = Find(filter.account());
+    Table* const table = Find(filter.account());
     if (table == nullptr || table->complete_after <= walks_) return;
-    filter.remote() ? OnPeerInterest(PeerInterest::Of(filter))
-                    : OnLocal(filter, AnnouncedWeight(filter));
+    if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
+    const PeerInterest found = PeerInterest::Of(filter);
+    // Its shard has reported it already, with the depths that the index lacks.
+    if (!table->interest.IsImported(found.share, found.subject, found.queue)) OnPeerInterest(found);
   });
   if (walk_from_ != 0) return;
   walking_ = ++walks_ < walks_wanted_;

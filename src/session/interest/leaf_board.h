@@ -82,7 +82,9 @@ class LeafBoard {
   base::Timer blocked_timer_ = base::Timer::Bind<&LeafBoard::TryBlocked>(this);
 };
 
-/// The subject by which this server would notice a loop in the account.
-std::string LoopSubject(const ShardContext& context, AccountId account);
+/// Whether this server announces that subject, to notice a loop in the account.
+bool IsOwnLoopSubject(const ShardContext& context, AccountId account, std::string_view subject);
+/// Whether a server does whose cluster has the name of this one.
+bool IsLoopSubjectOfCluster(const ShardContext& context, std::string_view subject);
 
 }  // namespace martlet::session

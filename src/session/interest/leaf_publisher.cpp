@@ -36,6 +36,10 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
     SetTrail(message, traffic_.trail(), context_.received_trail);
   queues_ = op.queues;
   Count(message);
+  // If it names groups, the route has not served them.
+  if (message.trail_bytes != 0 && op.queues.empty() && traffic_.HasComeByRoute(op.subject))
+      [[unlikely]]
+    return true;
   const bool is_listed = peer_.rules->Takes(op.subject);
   if (!is_listed && !TakeUnlisted(message)) [[unlikely]]
     return role_.is_spoke;  // a hub cannot know what this side denies

@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "delivery/member_mark.h"
 #include "delivery/protocol_trace.h"
 #include "proto/route_lines.h"
 #include "session/client/client_session.h"
 #include "session/departures.h"
+#include "session/gateway/reply_router.h"
 #include "session/interest/leaf_board.h"
 #include "session/interest/leaf_publisher.h"
 #include "session/interest/local_interest.h"
@@ -89,6 +91,12 @@ void LeafTraffic::Tell(std::string_view subject, std::string_view queue, uint32_
   output_.SendLine(line);
 }
 
+void LeafTraffic::TellDepths(const leaf::DepthsLine& line) {
+  if (client_.closing() || !rules().Announces(line.subject, line.queue)) return;
+  ++client_.context().operation_steps;
+  output_.SendLine(line.Text());
+}
+
 bool LeafTraffic::has_room() const {
   constexpr int64_t kBytesMax = 1 << 20;
   return static_cast<int64_t>(output_.pending_bytes()) <=
@@ -114,43 +122,70 @@ void LeafTraffic::AnswerPing() {
 // What the peer wants ----------------------------------------------------------------------------
 
 LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
-  // As for routes; the weights of links are added up in 64 bits.
-  constexpr uint32_t kWeightMax = 1U << 20U;
+  const leaf::ImportDepths before = wanted_->DepthsOf(role_.account, op.subject, op.queues);
+  if (op.kind == proto::RouteOpKind::kLeafUnsub) return Want(op.subject, op.queues, before, {});
+  const uint32_t weight = op.has_queue ? std::clamp(op.weight, 1U, RemoteInterest::kWeightMax) : 1;
+  return Want(op.subject, op.queues, before,
+              weight == before.Total() ? before : leaf::ImportDepths::At(0, weight));
+}
+
+void LeafTraffic::OnOk(std::string_view argument) {
+  trail_ = delivery::IsTrail(argument) ? argument : "";
+  const auto line = leaf::DepthsLine::Parse(argument);
+  if (!line || line->depths.Total() > (line->queue.empty() ? 1 : RemoteInterest::kWeightMax))
+    return;
+  // A refusal changes nothing, and is reported for the LS+ that follows.
+  Want(line->subject, line->queue, wanted_->DepthsOf(role_.account, line->subject, line->queue),
+       line->depths);
+}
+
+LeafTraffic::Fault LeafTraffic::Want(std::string_view subject, std::string_view queue,
+                                     const leaf::ImportDepths& before,
+                                     const leaf::ImportDepths& now) {
   ShardContext& context = client_.context();
-  const uint32_t before = wanted_->WeightOf(role_.account, op.subject, op.queues);
-  uint32_t now = 0;
-  if (op.kind != proto::RouteOpKind::kLeafUnsub) {
-    if (op.subject.starts_with(leaf::kLoopPrefix) &&
-        op.subject == LoopSubject(context, role_.account)) {
-      return Fault::kLoop;
-    }
-    if (!rules().MayWant(op.subject)) {
+  const bool was_wanted = before.Total() != 0;
+  const bool is_wanted = now.Total() != 0;
+  if (is_wanted) {
+    if (IsOwnLoopSubject(context, role_.account, subject)) return Fault::kLoop;
+    if (!rules().MayWant(subject)) {
       // A hub cannot know what this side denies.
       if (!role_.is_spoke) return Fault::kForbiddenInterest;
       if (client_.Logs(base::LogLevel::kDebug))
         client_.Log(base::LogLevel::kDebug,
-                    "Permissions Violation for Subscription to " + base::GoQuote(op.subject));
+                    "Permissions Violation for Subscription to " + base::GoQuote(subject));
       return Fault::kNone;
     }
-    if (!subject::IsValidFilter(op.subject)) {
+    if (!subject::IsValidFilter(subject)) {
       client_.Log(base::LogLevel::kError,
                   "Could not insert subscription: sublist: invalid subject");
       output_.SendLine("-ERR 'Invalid Subscription'\r\n");
       return Fault::kNone;
     }
-    if (before == 0 && !MayAdd()) return Fault::kNone;
-    now = op.has_queue ? std::clamp(op.weight, 1U, kWeightMax) : 1;
+    if (!was_wanted && !MayAdd()) return Fault::kNone;
   }
-  if (now == 0) {
-    wanted_->Remove(role_.account, op.subject, op.queues);
-    if (op.queues.empty() && replies_.Find(op.subject) != nullptr)
-      EndGatewayReply(replies_.Remove(op.subject));  // the caller has left
-  } else if (wanted_->Add(role_.account, op.subject, op.queues, now)) {
+  if (wanted_->SetDepths(role_.account, subject, queue, now))
     context.stats.leaf_subscriptions_made.Add();
-  }
-  ChangeShadows(op.subject, op.queues, int64_t{now} - before,
-                [](const accounts::LinkPointer&) { return true; });
+  if (!is_wanted && queue.empty() && replies_.Find(subject) != nullptr)
+    EndGatewayReply(replies_.Remove(subject));  // the caller has left
+  if (is_wanted != was_wanted) CountMember(subject, is_wanted);
+  ChangeShadows(subject, queue, before, now, [](const accounts::LinkPointer&) { return true; });
   return Fault::kNone;
+}
+
+// A hub tells no member about the others, unless their links end at another hub. So only then do
+// messages pay for a mark.
+void LeafTraffic::CountMember(std::string_view subject, bool is_wanted) {
+  if (!role_.is_spoke || !IsLoopSubjectOfCluster(client_.context(), subject)) return;
+  members_behind_ = is_wanted ? members_behind_ + 1 : std::max<size_t>(members_behind_, 1) - 1;
+  output_.SetMember(members_behind_ == 0 ? "" : ReplyRouter::HashOf(client_.context().server_id),
+                    role_.account);
+}
+
+bool LeafTraffic::HasComeByRoute(std::string_view subject) {
+  ShardContext& context = client_.context();
+  return role_.is_spoke &&
+         delivery::IsMarkedByPeer(trail_, context.outbox.interconnect().routes().Read(routes_),
+                                  context.accounts[role_.account].name, subject);
 }
 
 // As interest in the index, it serves every responder: clients, streams, imports and further links.
@@ -202,10 +237,11 @@ bool LeafTraffic::MayAdd() {
   return false;
 }
 
-void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
+void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue,
+                                const leaf::ImportDepths& before, const leaf::ImportDepths& now,
                                 absl::FunctionRef<bool(const accounts::LinkPointer&)> applies) {
   const accounts::Routing* const routing = client_.context().versions.RoutingOf(role_.account);
-  if (routing == nullptr || change == 0 || subject.starts_with(leaf::kLoopPrefix)) return;
+  if (routing == nullptr || before == now || subject.starts_with(leaf::kLoopPrefix)) return;
   routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
     const accounts::LinkPointer& import = routing->streams[place];
     if (!applies(import)) return true;
@@ -214,13 +250,9 @@ void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue
     if (shadow == shadows_.end())
       shadow = shadows_.insert(shadow, Open(import, wanted_->leaf()->rules));
     const std::string filter = import->RemoteFilter(subject);
-    const int64_t weight = (*shadow)->WeightOf(import->exporter(), filter, queue) + change;
-    if (weight <= 0) {
-      (*shadow)->Remove(import->exporter(), filter, queue);
-    } else {
-      (*shadow)->Add(import->exporter(), filter, queue,
-                     static_cast<uint32_t>(std::min<int64_t>(weight, UINT32_MAX)));
-    }
+    leaf::ImportDepths sum = (*shadow)->DepthsOf(import->exporter(), filter, queue);
+    sum.Replace(before.Deeper(), now.Deeper());
+    (*shadow)->SetDepths(import->exporter(), filter, queue, sum);
     return true;
   });
 }
@@ -242,7 +274,8 @@ void LeafTraffic::OnImportsChanged() {
   }
   if (routing == nullptr || kept.size() == routing->streams.size()) return;
   wanted_->ForEach([&](const subject::Filter& filter) {
-    ChangeShadows(filter.text(), filter.queue(), filter.weight(),
+    ChangeShadows(filter.text(), filter.queue(), {},
+                  wanted_->DepthsOf(role_.account, filter.text(), filter.queue()),
                   [&](const accounts::LinkPointer& import) {
                     return std::ranges::count(kept, import.get()) == 0;
                   });
@@ -285,7 +318,8 @@ void LeafTraffic::Import(handover::Reader& in) {
     const std::string_view prefixed = replies.Text();
     if (subject::HasGatewayPrefix(prefixed)) AwaitResponse(prefixed);
   }
-  OnTrail(fields.Text());
+  if (const std::string_view trail = fields.Text(); delivery::IsTrail(trail)) trail_ = trail;
+  wanted_->ForEach([&](const subject::Filter& filter) { CountMember(filter.text(), true); });
 }
 
 }  // namespace martlet::session

@@ -48,8 +48,10 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   Fault OnInterest(const proto::RouteOp& op);
   /// LMSG or HMSG, and the run behind it. The caller pauses if the outbox has deferred records.
   Fault OnMessage(const proto::RouteOp& op, Intake<proto::RouteParser>& input);
-  /// The argument of a +OK, which holds for the messages up to the next one.
-  void OnTrail(std::string_view text) { trail_ = delivery::IsTrail(text) ? text : ""; }
+  /// The argument of a +OK: a leaf::DepthsLine, or the trail of the messages up to the next one.
+  void OnOk(std::string_view argument);
+  /// Whether the trail shows that a route has brought this message; see delivery/member_mark.h.
+  bool HasComeByRoute(std::string_view subject);
   std::string_view trail() const { return trail_; }
   /// Before a request with this reply subject is delivered; see leaf::GatewayReplies.
   void AwaitResponse(std::string_view prefixed);
@@ -65,6 +67,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
 
   // For the LeafBoard.
   void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override;
+  void TellDepths(const leaf::DepthsLine& line) override;
   bool has_room() const;
   bool knows_all() const { return knows_all_; }
   void OnToldAll();
@@ -75,10 +78,14 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
                                        std::shared_ptr<const leaf::Rules> rules,
                                        std::string_view gateway_prefix = {});
   void Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps_max);
+  Fault Want(std::string_view subject, std::string_view queue, const leaf::ImportDepths& before,
+             const leaf::ImportDepths& now);
+  void CountMember(std::string_view subject, bool is_wanted);
   bool MayAdd();
   void EndGatewayReply(const leaf::GatewayReplies::Reply& reply);
   void EndGatewayReplies();
-  void ChangeShadows(std::string_view subject, std::string_view queue, int64_t change,
+  void ChangeShadows(std::string_view subject, std::string_view queue,
+                     const leaf::ImportDepths& before, const leaf::ImportDepths& now,
                      absl::FunctionRef<bool(const accounts::LinkPointer&)> applies);
 
   ClientSession& client_;
@@ -92,6 +99,8 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   // The interest in those, for each prefix.
   std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;
   std::string trail_;
+  delivery::LinkDirectory::Copy routes_;
+  size_t members_behind_ = 0;  // that the hub leads to, of a cluster with the name of this one
   bool knows_all_ = false;
   uint32_t pongs_owed_ = 0;
   base::Timer replies_timer_ = base::Timer::Bind<&LeafTraffic::EndGatewayReplies>(this);

@@ -21,6 +21,7 @@ struct PeerInterestRecord {
   uint32_t origin_bytes = 0;
   uint32_t subject_bytes = 0;
   leaf::Share share;
+  leaf::ImportDepths depths;
 };
 
 // Routes and links are given the prefix of such a reply, and need not hear of it.
@@ -54,6 +55,7 @@ PeerInterest PeerInterest::Of(const subject::Filter& remote) {
   const LeafPeer& peer = PeerOf(remote);
   if (IsAwaitedByGateway(remote)) interest.weight = 0;
   interest.share = {peer.holder, interest.share.id ^ peer.origin_id, peer.origin_id};
+  if (peer.import != nullptr) interest.depths = leaf::ImportDepths::At(1, interest.weight);
   if (peer.holder == leaf::Holder::kDownlink)
     interest.origin = peer.import == nullptr ? std::string_view(peer.origin) : kNoLeafOrigin;
   return interest;
@@ -67,10 +69,12 @@ PeerInterest PeerInterest::Decode(std::span<const char> record) {
           .share = head.share,
           .origin = text.substr(0, head.origin_bytes),
           .subject = text.substr(head.origin_bytes, head.subject_bytes),
-          .queue = text.substr(head.origin_bytes + head.subject_bytes)};
+          .queue = text.substr(head.origin_bytes + head.subject_bytes),
+          .depths = head.depths};
 }
 
-void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote) {
+void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote,
+                          const leaf::ImportDepths* depths) {
   if (IsAwaitedByGateway(remote)) return;
   Interconnect& shards = context.outbox.interconnect();
   base::FullFence();  // as in LocalInterest::Announce
@@ -85,7 +89,8 @@ void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote) 
     if (remote.weight() != 0) gateways.young.Add(remote.account(), remote.text(), context.now_ns);
   }
   if (listeners == 0) return;
-  const PeerInterest interest = PeerInterest::Of(remote);
+  PeerInterest interest = PeerInterest::Of(remote);
+  if (depths != nullptr) interest.depths = remote.queued() ? *depths : depths->Nearest();
   if ((listeners & Only(context.shard)) != 0) context.interest->OnPeerInterest(interest);
   listeners &= ~Only(context.shard);
   if (listeners == 0) return;
@@ -93,7 +98,8 @@ void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote) 
                                    .weight = interest.weight,
                                    .origin_bytes = static_cast<uint32_t>(interest.origin.size()),
                                    .subject_bytes = static_cast<uint32_t>(interest.subject.size()),
-                                   .share = interest.share};
+                                   .share = interest.share,
+                                   .depths = interest.depths};
   std::string record(reinterpret_cast<const char*>(&head), sizeof head);
   record.append(interest.origin).append(interest.subject).append(interest.queue);
   for (; listeners != 0; listeners &= listeners - 1)

@@ -19,8 +19,9 @@ struct PeerInterest {
   std::string_view origin;  // of a downlink
   std::string_view subject;
   std::string_view queue;
+  leaf::ImportDepths depths = {};  // of a link's weight
 
-  /// The views point into the filter.
+  /// The views point into the filter, which knows of no import on another server.
   static PeerInterest Of(const subject::Filter& remote);
   /// The views point into a kPeerInterest record.
   static PeerInterest Decode(std::span<const char> record);
@@ -30,7 +31,8 @@ struct PeerInterest {
 uint64_t OriginId(const ShardContext& context, std::string_view origin);
 
 /// After the filter has been added or its weight has changed, and with the weight 0 before it is
-/// removed.
-void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote);
+/// removed. `depths` replace those of PeerInterest::Of().
+void AnnouncePeerInterest(ShardContext& context, const subject::Filter& remote,
+                          const leaf::ImportDepths* depths = nullptr);
 
 }  // namespace martlet::session

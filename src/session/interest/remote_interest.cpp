@@ -18,7 +18,7 @@ RemoteInterest::~RemoteInterest() {
 }
 
 bool RemoteInterest::Add(AccountId account, std::string_view subject, std::string_view queue,
-                         uint32_t weight) {
+                         uint32_t weight, const leaf::ImportDepths* depths) {
   Set& set = SetOf(queue);
   const auto known = set.find(Key{account, subject, queue});
   if (known != set.end()) {
@@ -27,14 +27,39 @@ bool RemoteInterest::Add(AccountId account, std::string_view subject, std::strin
     sum.Remove(subject, queue, filter.weight());
     sum.Add(subject, queue, weight);
     filter.set_weight(weight);
-    AnnouncePeerInterest(context_, filter);
+    Announce(filter, depths);
     doubtful_.erase(&filter);
     return false;
   }
   const Filter& filter = Insert({account, subject, queue}, weight);
   context_.outbox.TellStreams(account, subject);
-  AnnouncePeerInterest(context_, filter);
+  Announce(filter, depths);
   return true;
+}
+
+void RemoteInterest::Announce(const Filter& filter, const leaf::ImportDepths* depths) {
+  if (depths != nullptr && depths->IsImported()) {
+    depths_[&filter] = *depths;
+  } else if (!depths_.empty()) {
+    depths_.erase(&filter);
+  }
+  AnnouncePeerInterest(context_, filter, depths);
+}
+
+bool RemoteInterest::SetDepths(AccountId account, std::string_view subject, std::string_view queue,
+                               const leaf::ImportDepths& depths) {
+  if (const uint32_t weight = depths.Total()) return Add(account, subject, queue, weight, &depths);
+  Remove(account, subject, queue);
+  return false;
+}
+
+leaf::ImportDepths RemoteInterest::DepthsOf(AccountId account, std::string_view subject,
+                                            std::string_view queue) {
+  Set& set = SetOf(queue);
+  const auto known = set.find(Key{account, subject, queue});
+  if (known == set.end()) return {};
+  const auto found = depths_.find(*known);
+  return found != depths_.end() ? found->second : leaf::ImportDepths::At(0, (*known)->weight());
 }
 
 Filter& RemoteInterest::Insert(const Key& key, uint32_t weight) {
@@ -86,7 +111,7 @@ void RemoteInterest::Drop(Filter& filter) {
 void RemoteInterest::Withdraw(Filter& filter) {
   if (base::Counter* const count = Count()) count->Subtract();
   filter.set_weight(0);
-  AnnouncePeerInterest(context_, filter);
+  Announce(filter, nullptr);
   if (context_.outbox.interconnect().stream_shards() == 0)
     return context_.index.RemoveRemote(context_.shard, filter);
   const AccountId account = filter.account();

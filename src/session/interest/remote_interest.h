@@ -5,6 +5,7 @@
 #include <map>
 #include <string_view>
 
+#include <absl/container/flat_hash_map.h>
 #include <absl/container/flat_hash_set.h>
 
 #include "base/hash.h"
@@ -43,7 +44,12 @@ class RemoteInterest {
 
   /// `subject` is valid. Returns false for a repeated announcement, which only sets the weight.
   bool Add(subject::AccountId account, std::string_view subject, std::string_view queue,
-           uint32_t weight);
+           uint32_t weight, const leaf::ImportDepths* depths = nullptr);
+  /// For a link: Add() or Remove(), as the total says. Returns whether the filter is new.
+  bool SetDepths(subject::AccountId account, std::string_view subject, std::string_view queue,
+                 const leaf::ImportDepths& depths);
+  leaf::ImportDepths DepthsOf(subject::AccountId account, std::string_view subject,
+                              std::string_view queue);
   /// False when it is not there.
   bool Remove(subject::AccountId account, std::string_view subject, std::string_view queue);
   /// 0: it is not there.
@@ -147,6 +153,7 @@ class RemoteInterest {
   using Set = base::SpreadSet<subject::Filter*, Hash, Equal>;
   Set& SetOf(std::string_view queue) { return queue.empty() ? plain_ : groups_; }
   subject::Filter& Insert(const Key& key, uint32_t weight);
+  void Announce(const subject::Filter& filter, const leaf::ImportDepths* depths);
   void Drop(subject::Filter& filter);
   /// Null: its filters are not counted.
   base::Counter* Count() const;
@@ -159,6 +166,8 @@ class RemoteInterest {
   Set plain_;
   std::map<AccountId, InterestSum> sums_;
   absl::flat_hash_set<const subject::Filter*> doubtful_;
+  // Of the filters that have passed imports. After an upgrade, their next change brings them back.
+  absl::flat_hash_map<const subject::Filter*, leaf::ImportDepths> depths_;
 
   // Once Withdraw() was called.
   Set* leaving_ = nullptr;

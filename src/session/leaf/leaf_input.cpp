@@ -147,8 +147,9 @@ void LeafInput::Execute(const proto::RouteOp& op) {
     case Kind::kErr:
       return link_.OnControl(op);
     case Kind::kOk:
-      if (traffic != nullptr) traffic->OnTrail(op.argument);
-      return;
+      if (traffic == nullptr) return;
+      traffic->OnOk(op.argument);
+      break;
     default:
       return CloseForOperation(link_, op);
   }

@@ -107,7 +107,7 @@ void RouteHandover::Import(RouteSession& route, handover::Reader& in) {
   route.pace_.Look(sent, now_ms);
   route.frames_.Import(fields);
   ImportPings(route, fields);
-  if (context.gateway != nullptr) route.peer_hash_ = fields.Text();
+  route.peer_hash_ = fields.Text();
   route.EnterDirectory();
 }
 

@@ -50,7 +50,7 @@ void RouteSession::Detach() {
   context().drain_inbound();
   interest_.Leave();
   if (registered_) context().routes.erase(key_);
-  if (!peer_hash_.empty()) context().gateway->shared.directory.Remove(key_);
+  if (!peer_hash_.empty()) context().outbox.interconnect().routes().Remove(key_);
   const auto drop = [this](uint64_t barrier) {
     if (barrier != 0) context().barriers->OnPong(barrier, false);
   };
@@ -207,14 +207,14 @@ void RouteSession::Register(RouteRole role) {
   peer_traces_ = role.traces;
   accounts_.Assign(std::move(role.account), role.slot, role.pool_size, role.without);
   if (!std::exchange(registered_, true)) context().routes.emplace(key_, this);
-  if (context().gateway != nullptr) peer_hash_ = ReplyRouter::HashOf(role.peer_id);
+  peer_hash_ = ReplyRouter::HashOf(role.peer_id);
   EnterDirectory();
   interest_.Join(role);
 }
 
 void RouteSession::EnterDirectory() {
   if (peer_hash_.empty()) return;
-  context().gateway->shared.directory.Set(
+  context().outbox.interconnect().routes().Set(
       {.hash = peer_hash_, .key = key_, .accounts = accounts_.rule()});
 }
 

@@ -166,7 +166,7 @@ class RouteSession final : public delivery::RouteRecipient {
   const Peer peer_;
   const bool solicited_;
   std::string peer_name_;  // once it is registered
-  std::string peer_hash_;  // as in the prefix of a reply; empty: the server has no gateways
+  std::string peer_hash_;  // as in the prefix of a reply; empty: unknown
   RouteInterest interest_;
 
   Intake<proto::RouteParser> input_;

@@ -29,6 +29,8 @@ struct Peer final : InterestTable::Listener {
     known[key] = weight;
     if (weight == 0) known.erase(key);
   }
+  void TellDepths(const DepthsLine& line) override { depths += line.Text(); }
+  std::string depths;
   const bool is_spoke, is_isolated;
   const uint64_t origin;
   bool knows_all = false;
@@ -153,6 +155,32 @@ TEST(InterestTable, ANewLinkHearsOfNewInterestBeforeTheRest) {
   EXPECT_EQ(peer.known, (Known{{{"reply", ""}, 1}}));
   EXPECT_TRUE(table.Continue(peer, 10));
   EXPECT_EQ(peer.known.size(), 2U);
+}
+
+TEST(InterestTableTest, TellsAHubHowManyImportsLieBeforeTheNearestSubscriber) {
+  InterestTable table;
+  Peer hub(true, false, 1);
+  Peer other_leaf(false, false, 3);
+  const Share shadow = {.holder = Holder::kDownlink, .id = 4};
+  table.Set(shadow, "a", {}, 1, ImportDepths::At(1, 1));
+  for (Peer* const peer : {&hub, &other_leaf}) {
+    table.Add(*peer);
+    ASSERT_TRUE(table.Continue(*peer, 10));
+  }
+  table.Set({}, "a", {}, 1);
+  table.Set(shadow, "a", {}, 1, ImportDepths::At(2, 1));
+  table.Set({}, "a", {}, 0);
+  table.Set(shadow, "a", {}, 0);
+  EXPECT_EQ(hub.depths, "+OK #0,1 a\r\n+OK #1 a\r\n+OK #0,0,1 a\r\n");
+  EXPECT_TRUE(hub.known.empty());
+  EXPECT_EQ(other_leaf.depths, "");
+}
+
+TEST(DepthsLineTest, RefusesWhatItWouldNotWrite) {
+  EXPECT_EQ(DepthsLine::Parse("#2,0,10 a q").value_or(DepthsLine()).Text(), "+OK #2,0,10 a q\r\n");
+  for (const char* text : {"", "#", "# a", "#1", "#0 a", "#1, a", "#-1 a", "#1x a", "#1 a q r",
+                           "#1 a\rb", "#4294967296 a", "#0,0,0,0,0,0,0,0,1,1 a"})
+    EXPECT_FALSE(DepthsLine::Parse(text)) << text;
 }
 
 }  // namespace

@@ -11,9 +11,9 @@ Place = tuple[str, str]  # a site and an account
 @dataclasses.dataclass(frozen=True)
 class Shape:
     links: tuple[tuple[str, str, str], ...]  # the site that dials, its hub, and the accounts
-    # A site with two hubs is a single server, because each member would pass its own copy from one to the other.
     clusters: tuple[str, ...]
     gateways: tuple[str, ...] = ()
+    spread: tuple[str, ...] = ()  # sites of one server each that are the members of one cluster
 
     def sites(self) -> list[str]:
         return sorted({site for link in self.links for site in link[:2]})
@@ -22,7 +22,11 @@ class Shape:
         return {end for *ends, carried in self.links if site in ends and account in carried for end in ends} - {site}
 
     def neighbours(self, site: str, account: str) -> set[str]:
-        return self.linked(site, account) | (set(self.gateways) - {site} if site in self.gateways else set())
+        meshed = {other for mesh in (self.gateways, self.spread) if site in mesh for other in mesh}
+        return (self.linked(site, account) | meshed) - {site}
+
+    def dials(self, site: str, hub: str) -> bool:
+        return any(link[:2] == (site, hub) for link in self.links)
 
 
 SHAPES = {
@@ -34,6 +38,11 @@ SHAPES = {
                   ("east", "west")),
     "mutual": Shape((("east", "west", "A"), ("west", "east", "B")), ()),
     "gateways": Shape((("leaf", "east", "A"), ("leaf", "west", "B")), ("east", "west"), ("east", "west")),
+    "cluster_with_two_hubs": Shape((("leaf", "east", "AB"), ("leaf", "west", "AB")), ("leaf",)),
+    "spread_over_regions": Shape((("left", "east", "AB"), ("right", "west", "AB")), ("east", "west"),
+                                 ("east", "west"), spread=("left", "right")),
+    "spread_over_hubs": Shape((("left", "east", "AB"), ("right", "west", "AB"), ("west", "east", "AB")), (),
+                              spread=("left", "right")),
 }
 
 
@@ -82,15 +91,21 @@ def ways(shape: Shape, case: Case, start: Place) -> collections.Counter[Place]:
     """How many ways lead to each place. None returns to a place that it has left through an import."""
     found: collections.Counter[Place] = collections.Counter()
 
-    def walk(place: Place, previous: str, left: frozenset[Place]) -> None:
-        if place in left:
-            return
-        found[place] += 1
-        site, account = place
-        for neighbour in shape.neighbours(site, account) - {previous}:
-            walk((neighbour, account), site, left)
-        if site in case and case[site].source == account:
-            walk((site, case[site].target), "", left | {place})
+    def spread(first: Place, came_from: str, count: int, left: frozenset[Place]) -> None:
+        account, seen, ahead = first[1], set(left), collections.deque([(first[0], came_from, count)])
+        while ahead:
+            site, previous, copies = ahead.popleft()
+            if (site, account) in seen:
+                continue
+            seen.add((site, account))
+            found[site, account] += copies
+            for neighbour in shape.neighbours(site, account):
+                # Each member that has links to two hubs is a way from one to the other.
+                bridges = (site in shape.clusters and previous != neighbour
+                           and shape.dials(site, previous) and shape.dials(site, neighbour))
+                ahead.append((neighbour, site, copies * (1 + bridges)))
+            if site in case and case[site].source == account:
+                spread((site, case[site].target), previous, copies, left | {(site, account)})
 
-    walk(start, "", frozenset())
+    spread(start, "", 1, frozenset())
     return found

@@ -1,4 +1,4 @@
-// Finds the connection that a reply prefix names.
+// Finds a route or a gateway by the hash of its peer.
 #pragma once
 
 #include <atomic>
@@ -10,11 +10,13 @@
 #include <vector>
 
 #include "delivery/carried_accounts.h"
-#include "delivery/leaf_peer.h"
+#include "subject/filter.h"
 
-namespace martlet::session {
+namespace martlet::delivery {
 
-/// The outbound gateways and the routes of all shards.
+struct GatewayPeer;
+
+/// The outbound gateways or the routes of all shards.
 ///
 /// Thread: any. A change takes a lock and copies the list. A reader keeps its own copy, and takes
 ///         the lock only after a change.
@@ -23,8 +25,8 @@ class LinkDirectory {
   struct Entry {
     std::string hash;  // of the cluster's name, or of the server's id
     subject::RouteKey key = 0;
-    std::shared_ptr<delivery::GatewayPeer> gateway = {};  // null: it is a route
-    delivery::CarriedAccounts::Rule accounts = {};        // of a route
+    std::shared_ptr<GatewayPeer> gateway = {};  // null: it is a route
+    CarriedAccounts::Rule accounts = {};        // of a route
   };
   using Entries = std::vector<Entry>;
   struct Copy {
@@ -61,4 +63,4 @@ class LinkDirectory {
   std::atomic<uint64_t> version_ = 0;
 };
 
-}  // namespace martlet::session
+}  // namespace martlet::delivery
