@@ -26,16 +26,27 @@ bool IsWantedOnlyBy(uint64_t link, const subject::MatchResult& match) {
          match.crossings == 0 && std::ranges::all_of(match.leaves, is_its);
 }
 
+// nats-server and 0.2.0 do not say whose streams they use, and no server says where those are.
+bool MayLeadToWritersStreams(const subject::Filter& filter, const Message& message) {
+  const auto tag = mqtt::WriteTag::Parse(message.reply);
+  if (tag ? tag->is_local != 0 : message.reply.empty()) return false;
+  return filter.text().ends_with("msgs.>") || !subject::IsMqttCopy(filter.text());
+}
+
 // A stored copy of a denied message does not cross, unless the publisher's own streams are behind
 // the link. A message that waits for its PUBREL is of no use to other streams.
-bool MaySendMqttWrite(const leaf::Rules& rules, const Message& message) {
+bool MaySendMqttWrite(const subject::Filter& filter, const Message& message,
+                      const Options& options) {
+  const LeafPeer& peer = PeerOf(filter);
   const bool is_copy = subject::IsMqttCopy(message.subject);
   if (!is_copy && !message.subject.starts_with("$MQTT.qos2.in.")) return true;
-  const auto tag = mqtt::WriteTag::Parse(message.reply);
-  if (!message.reply.empty() && (!tag || tag->is_local == 0)) return true;
+  // A hub with JetStream passes no denied copy from one link down another.
+  const bool is_passed_down = is_copy && peer.holder == leaf::Holder::kDownlink &&
+                              !message.leaf_origin().empty() && options.jetstream.enabled;
+  if (!is_passed_down && MayLeadToWritersStreams(filter, message)) return true;
   if (!is_copy) return false;
   const std::string_view own = message.subject.substr(message.subject.find("msgs.") + 5);
-  return !own.empty() && !rules.DeniesSending(own);
+  return !own.empty() && !peer.rules->DeniesSending(own);
 }
 
 }  // namespace
@@ -62,7 +73,8 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
         (hub_ == peer.origin || hub_ == kNoLeafOrigin || peer.origin == kNoLeafOrigin);
     if (returns) return false;
   }
-  if (message.subject.starts_with("$MQTT.") && !MaySendMqttWrite(*peer.rules, message)) [[unlikely]]
+  if (message.subject.starts_with("$MQTT.") && !MaySendMqttWrite(filter, message, *core_.options))
+      [[unlikely]]
     return false;
   if (peer.import == nullptr) return peer.rules->Sends(message.subject, filter.queue());
   return !message.is_private &&

@@ -1,11 +1,15 @@
 #include "session/mqtt/link_copies.h"
 
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "auth/nkey.h"
+#include "delivery/import_trail.h"
 #include "mqtt/headers.h"
 #include "mqtt/topic.h"
 #include "mqtt/write_order.h"
+#include "session/mqtt/copy_scope.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -15,106 +19,179 @@
 namespace martlet::session {
 namespace {
 
-// Such a copy follows no further import, so that imports on both sides cannot pass it for ever.
-constexpr std::string_view kLinkImportHeader = "Nmqtt-Imported";
+// In the second copy that a mapping adds to a shared stream: the hash of the leaf cluster that has
+// had the first one, and must not map or import it again. Or kMappedForAll.
+constexpr std::string_view kMappedForHeader = "Martlet-Mqtt-Mapped";
+constexpr std::string_view kMappedForAll = "*";
 
 bool IsSubjectOfTopic(std::string_view subject, const Options& options) {
   return subject::IsValidLiteral(subject) && !mqtt::IsServerSubject(subject) &&
          mqtt_limits::FitsAsSubject(subject.size(), options);
 }
 
-bool HasStreamsInCluster(MqttService& service, AccountId account) {
-  return service.importers().StreamsOf(account) == Importers::Streams::kInCluster;
-}
+/// One copy, while it is being published.
+class LinkCopy {
+ public:
+  LinkCopy(MqttService& service, const Message& copy, const delivery::Source& source)
+      : service_(service),
+        context_(service.context()),
+        copy_(copy),
+        source_(source),
+        tag_(mqtt::WriteTag::Parse(copy.reply)),
+        prefix_(copy.subject.starts_with(mqtt::kRetainedPrefix) ? mqtt::kRetainedPrefix
+                                                                : mqtt::kMessagePrefix),
+        subject_(copy.subject.substr(prefix_.size())),
+        headers_(copy.payload.substr(0, copy.header_bytes)),
+        body_(copy.payload.substr(copy.header_bytes)),
+        trail_(mqtt::LastHeader(headers_, kCopyTrailHeader)) {}
 
-void CopyToImporters(MqttService& service, const Message& message, std::string_view subject) {
-  const std::string_view block = message.payload.substr(0, message.header_bytes);
-  const mqtt::Marks marks = mqtt::ReadMarks(block);
-  if (marks.qos == 0 || marks.is_from_stream || !mqtt::LastHeader(block, kLinkImportHeader).empty())
-    return;
-  StoreQueue& writes = service.AccountOf(message.account).own_writes();
-  if (!HasRoomForCopies(writes)) return;
-  std::string id(marks.qos == 2 ? mqtt::LastHeader(block, "Nats-Msg-Id") : "");
-  if (marks.qos == 2 && (!id.starts_with(mqtt::kQos2IdPrefix) || id.find('\r') != id.npos))
-    id = service.NewMessageId();
-  std::string headers = mqtt::StoredHeaders(block);
-  mqtt::AddHeader(kLinkImportHeader, "1", headers);
-  StoreImportedCopies({.subject = subject,
-                       .headers = {},
-                       .body = message.payload.substr(block.size()),
-                       .message_id = id},
-                      headers, writes, /*only_in_cluster=*/true);
-}
-
-// An account without streams on this side is sent no copies, so the messages stand in for them.
-void CopyLiveMessages(MqttService& service, const Message& run, const delivery::Source& source) {
-  const Options& options = *service.context().options;
-  // A hub sends the message to each member.
-  if (source.origin == Origin::kUplink && options.cluster.port != 0) return;
-  if (!service.importers().HasAny(run.account) || run.reply.starts_with("$JS.ACK.")) return;
-  for (uint32_t i = 0; i < run.count; ++i) {
-    const Message one = run.Part(i, 1);
-    const std::string_view block = one.payload.substr(0, one.header_bytes);
-    if (block == mqtt::kPlainHeaders || block.find("\nNmqtt-Pub") == block.npos) continue;
-    if (!IsSubjectOfTopic(run.subject, options) || HasStreamsInCluster(service, run.account))
-      return;
-    CopyToImporters(service, one, run.subject);
+  /// Returns whether it is still needed as it came.
+  bool Pass(const leaf::Rules& rules) {
+    if (!IsSubjectOfTopic(subject_, *context_.options)) return true;
+    if (!rules.Takes(subject_)) return !rules.DeniesAlias(subject_) || PassDenied();
+    if (HasCircled(subject_)) return Discard();
+    if (!delivery::IsTrail(trail_) || IsConfinedCopy(headers_) || IsMappedForUs()) return true;
+    std::string buffer;
+    std::string_view mapped = MapSubject(context_, copy_.account, subject_, buffer).subject;
+    if (mapped != subject_ && !IsSubjectOfTopic(mapped, *context_.options)) mapped = {};
+    if (mapped != subject_ && HasCircled(mapped)) return Discard();
+    if (prefix_ == mqtt::kMessagePrefix && !mapped.empty()) Import(mapped);
+    if (mapped == subject_) return true;
+    // Sessions on the other side read the same stream, and no mapping applies to them.
+    const bool is_shared =
+        MaySenderUseOurStreams() || (!account().has_local_streams() && HasStreams());
+    if (!mapped.empty()) is_shared ? StoreAlso(mapped) : PublishAs(mapped);
+    return is_shared;
   }
-}
 
-// Returns whether the copy is still needed as it came. `mapped` is empty if the message is dropped.
-bool MapCopy(MqttService& service, const Message& copy, std::string_view prefix,
-             std::string_view mapped, const delivery::Source& source) {
-  const std::optional<mqtt::WriteTag> tag = mqtt::WriteTag::Parse(copy.reply);
-  if (!tag && !copy.reply.empty()) return true;  // its sender does not say whose streams it uses
-  // The sessions behind the link read the same stream, and no mapping applies to them.
-  const bool is_shared = tag && tag->is_local == 0;
-  if (mapped.empty()) return is_shared;
-  const std::string subject = std::string(prefix).append(mapped);
-  const std::string_view body = copy.payload.substr(copy.header_bytes);
-  const std::string headers = mqtt::ReplaceHeader(copy.payload.substr(0, copy.header_bytes),
-                                                  "Nmqtt-RTopic", mqtt::SubjectToTopic(mapped));
-  if (!is_shared) {
-    ShardContext& context = service.context();
-    Message renamed = service.bus().Compose(copy.account, subject, headers, body);
-    renamed.set_leaf_origin(copy.leaf_origin());
-    context.delivery->PublishLinked(renamed, std::string_view(), source,
-                                    context.cache.Match(copy.account, subject));
+ private:
+  MqttAccount& account() const { return service_.AccountOf(copy_.account); }
+  bool is_from_hub() const { return source_.origin == Origin::kUplink; }
+  // nats-server and 0.2.0 do not say whose streams they use.
+  bool MaySenderUseOurStreams() const { return tag_ ? tag_->is_local == 0 : !copy_.reply.empty(); }
+
+  bool HasStreams() const {
+    const Importers::Streams streams = service_.importers().StreamsOf(copy_.account);
+    return streams == Importers::Streams::kInCluster ||
+           (streams == Importers::Streams::kRemote && !account().has_local_streams());
+  }
+
+  bool IsMappedForUs() const {
+    const std::string_view side = mqtt::LastHeader(headers_, kMappedForHeader);
+    if (side.empty()) return false;
+    const auto& own = context_.settings->info;
+    return side == kMappedForAll ||
+           side == auth::ShortHash(own.cluster.empty() ? own.server_name : own.cluster);
+  }
+
+  bool HasCircled(std::string_view subject) const {
+    if (trail_.empty() || subject.empty()) return false;
+    Message place = copy_;
+    place.subject = subject;
+    // Otherwise it cannot have left from here: another cluster may have the same name.
+    return delivery::EndsAt(trail_, context_.TrailStepFor(place)) &&
+           (service_.importers().HasAny(copy_.account) ||
+            context_.versions.RoutingOf(copy_.account) != nullptr);
+  }
+
+  // Its sender would repeat it without an answer.
+  bool Discard() const {
+    if (tag_ && tag_->is_local == 0 && subject::IsValidLiteral(copy_.reply))
+      service_.bus().Send(copy_.account, copy_.reply, {}, {}, R"({"duplicate":true})");
     return false;
   }
-  if (!HasStreamsInCluster(service, copy.account)) return true;
-  MqttAccount& account = service.AccountOf(copy.account);
-  if (!account.has_local_streams() || !HasRoomForCopies(account.own_writes())) return true;
-  const std::string id = IdOfCopy(mqtt::LastHeader(headers, "Nats-Msg-Id"), account.name(), {});
-  account.own_writes().Add({.kind = StoreQueue::Kind::kOptional,
-                            .account = copy.account,
-                            .subject = subject,
-                            .headers = mqtt::ReplaceHeader(headers, "Nats-Msg-Id", id),
-                            .body = std::string(body)});
-  return true;
-}
+
+  // The same for each attempt, and on each member of a leaf cluster, which all get the copy.
+  // Empty: another member makes the further copies.
+  std::string Id() const {
+    const std::string_view id = mqtt::LastHeader(headers_, "Nats-Msg-Id");
+    if (id.starts_with(mqtt::kQos2IdPrefix) && id.find('\r') == id.npos) return std::string(id);
+    if (copy_.reply.starts_with(mqtt::kReplyPrefix) && handover::IsWord(copy_.reply)) {
+      const std::string_view writer = tag_ ? tag_->writer : copy_.reply;
+      return std::string(mqtt::kQos2IdPrefix).append(writer.substr(mqtt::kReplyPrefix.size())) +
+             "." + std::to_string(tag_ ? tag_->number : 0);
+    }
+    if (is_from_hub() &&
+        service_.bus().HasRoutedInterest(copy_.account, copy_.subject, std::string(prefix_) + ">"))
+      return {};
+    return service_.NewMessageId();
+  }
+
+  void Import(std::string_view subject) const {
+    const auto copies = service_.importers().CopiesOf(copy_.account, subject);
+    if (copies.empty()) return;
+    const mqtt::Marks marks = mqtt::ReadMarks(headers_);
+    const std::string id = Id();
+    StoreQueue& writes = account().own_writes();
+    if (marks.qos == 0 || marks.is_from_stream || id.empty() || !HasRoomForCopies(writes)) return;
+    std::string headers = mqtt::StoredHeaders(headers_);
+    mqtt::AddHeader(kCopyTrailHeader, ExtendCopyTrail(context_, trail_, copy_.account, subject),
+                    headers);
+    StoreImportedCopies({.subject = subject, .headers = {}, .body = body_, .message_id = id},
+                        copies, headers, writes, &source_);
+  }
+
+  // The devices behind the link may need it in these streams. A current sender confines it itself.
+  bool PassDenied() const {
+    if (!MaySenderUseOurStreams()) return false;
+    if (tag_) return true;
+    Republish(copy_.subject, copy_.reply, ConfineCopy(headers_, copy_.leaf_origin()));
+    return false;
+  }
+
+  void PublishAs(std::string_view mapped) const {
+    Republish(std::string(prefix_).append(mapped), {},
+              mqtt::ReplaceHeader(headers_, "Nmqtt-RTopic", mqtt::SubjectToTopic(mapped)));
+  }
+
+  // Also to queue groups, through which a stream gets its messages while it changes its leader.
+  void Republish(std::string_view subject, std::string_view reply, std::string_view headers) const {
+    Message changed = service_.bus().Compose(copy_.account, subject, headers, body_);
+    changed.reply = reply;
+    changed.set_leaf_origin(copy_.leaf_origin());
+    // A hub sends a copy to each member.
+    const auto queues = is_from_hub() ? std::optional(std::string_view()) : std::nullopt;
+    context_.delivery->PublishLinked(changed, queues, source_,
+                                     context_.cache.Match(copy_.account, subject));
+  }
+
+  void StoreAlso(std::string_view mapped) const {
+    if (!HasStreams()) return PublishAs(mapped);
+    const std::string id = Id();
+    StoreQueue& writes = account().own_writes();
+    if (id.empty() || !HasRoomForCopies(writes)) return;
+    std::string headers = mqtt::ReplaceHeader(mqtt::StoredHeaders(headers_), "Nmqtt-RTopic",
+                                              mqtt::SubjectToTopic(mapped));
+    if (const std::string_view ttl = mqtt::LastHeader(headers_, "Nats-TTL");
+        !ttl.empty() && handover::IsWord(ttl))
+      mqtt::AddHeader("Nats-TTL", ttl, headers);
+    mqtt::AddHeader("Nats-Msg-Id", IdOfCopy(id, {}, mapped), headers);
+    mqtt::AddHeader(kCopyTrailHeader, ExtendCopyTrail(context_, trail_, copy_.account, subject_),
+                    headers);
+    mqtt::AddHeader(
+        kMappedForHeader,
+        is_from_hub() ? std::string(kMappedForAll) : auth::ShortHash(copy_.leaf_origin()), headers);
+    writes.Add({.kind = StoreQueue::Kind::kOptional,
+                .account = copy_.account,
+                .subject = std::string(prefix_).append(mapped),
+                .headers = std::move(headers),
+                .body = std::string(body_)});
+  }
+
+  MqttService& service_;
+  ShardContext& context_;
+  const Message& copy_;
+  const delivery::Source& source_;
+  const std::optional<mqtt::WriteTag> tag_;
+  const std::string_view prefix_, subject_, headers_, body_, trail_;
+};
 
 }  // namespace
 
 bool PassLinkCopies(MqttService& service, const Message& run, const leaf::Rules& rules,
                     const delivery::Source& source) {
-  if (!subject::IsMqttCopy(run.subject)) {
-    CopyLiveMessages(service, run, source);
-    return true;
-  }
-  ShardContext& context = service.context();
-  const bool is_retained = run.subject.starts_with(mqtt::kRetainedPrefix);
-  const std::string_view prefix = is_retained ? mqtt::kRetainedPrefix : mqtt::kMessagePrefix;
-  const std::string_view own = run.subject.substr(prefix.size());
-  if (run.count != 1 || !IsSubjectOfTopic(own, *context.options) || !rules.Takes(own)) return true;
-  std::string buffer;
-  std::string_view mapped = MapSubject(context, run.account, own, buffer).subject;
-  if (mapped != own && !IsSubjectOfTopic(mapped, *context.options)) mapped = {};
-  if (!is_retained && !mapped.empty() && service.importers().HasAny(run.account) &&
-      HasStreamsInCluster(service, run.account)) {
-    CopyToImporters(service, run, mapped);
-  }
-  return mapped == own || MapCopy(service, run, prefix, mapped, source);
+  return !subject::IsMqttCopy(run.subject) || run.count != 1 ||
+         LinkCopy(service, run, source).Pass(rules);
 }
 
 }  // namespace martlet::session

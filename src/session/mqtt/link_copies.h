@@ -12,7 +12,7 @@ class MqttService;
 /// The publisher's server makes the copies for the streams, but knows only its own accounts.
 /// Filters with QoS take nothing but copies, so these have to go wherever the message goes.
 ///
-/// `run` has headers. Returns false if another message has been published in its place.
+/// `run` has headers. Returns false if it must not be published as it came.
 bool PassLinkCopies(MqttService& service, const delivery::Message& run, const leaf::Rules& rules,
                     const delivery::Source& source);
 

@@ -1,8 +1,11 @@
 mqtt_session_sources = files(
   'api_client.cpp',
   'consumer_feed.cpp',
+  'copy_interest.cpp',
+  'copy_scope.cpp',
   'filter_change.cpp',
   'id_reservations.cpp',
+  'import_backlog.cpp',
   'importers.cpp',
   'link_copies.cpp',
   'mqtt_account.cpp',

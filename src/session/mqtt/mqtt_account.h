@@ -3,12 +3,14 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include <absl/container/flat_hash_map.h>
 
 #include "base/hash.h"
+#include "leaf/rules.h"
 #include "session/mqtt/api_client.h"
 #include "session/mqtt/mqtt_bus.h"
 #include "session/mqtt/responses.h"
@@ -55,6 +57,8 @@ class MqttAccount {
   void Locate();
   /// For a mqtt::WriteTag, of the stream of retained messages or of the others.
   uint64_t& stream_id(bool retained) { return stream_ids_[retained ? 1 : 0]; }
+  /// Of the uplink behind which its streams were last seen. May be null.
+  std::shared_ptr<const leaf::Rules>& uplink_rules() { return uplink_rules_; }
   std::string ApiSubject(std::string_view operation, std::string_view stream,
                          std::string_view consumer = {}) const;
   /// REQUIRES: the streams have been ready.
@@ -91,6 +95,7 @@ class MqttAccount {
   std::string domain_token_;
   bool has_local_streams_ = false;
   std::array<uint64_t, 2> stream_ids_ = {};
+  std::shared_ptr<const leaf::Rules> uplink_rules_;
   uint64_t next_warning_ms_ = 0;
   MqttBus::Inbox replies_, connect_notices_, save_notices_;
   MqttBus::Inbox deleted_consumers_, deleted_release_consumers_;

@@ -7,6 +7,9 @@
 #include "mqtt/headers.h"
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
+#include "session/mqtt/copy_interest.h"
+#include "session/mqtt/copy_scope.h"
+#include "session/mqtt/import_backlog.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_client.h"
 #include "session/mqtt/mqtt_limits.h"
@@ -23,6 +26,12 @@ MqttService::MqttService(ShardContext& context)
       origin_(process_hash_ + std::to_string(context.shard)) {
   context.mqtt = this;
   if (context.shard == 0) sweepers_ = std::make_unique<Sweepers>(*this);
+  StartCopyInterest();
+}
+
+void MqttService::StartCopyInterest() {
+  if (context_.shard == 0 && copy_interest_ == nullptr && HasLeafLinks(*context_.options))
+    copy_interest_ = std::make_unique<CopyInterest>(context_, bus_);
 }
 
 MqttService::~MqttService() { context_.mqtt = nullptr; }
@@ -69,6 +78,21 @@ void MqttService::OnStreamsReady(AccountId account) {
   }
 }
 
+ImportBacklog& MqttService::BacklogOf(AccountId importer) {
+  std::unique_ptr<ImportBacklog>& own = backlogs_[importer];
+  if (own == nullptr) own = std::make_unique<ImportBacklog>(AccountOf(importer));
+  return *own;
+}
+
+ImportBacklog* MqttService::FindBacklog(AccountId importer) const {
+  const auto found = backlogs_.find(importer);
+  return found == backlogs_.end() || found->second->empty() ? nullptr : found->second.get();
+}
+
+void MqttService::OnBacklogEmpty(AccountId importer) {
+  for (const auto& [number, queue] : queues_) queue->OnBacklogEmpty(importer);
+}
+
 void MqttService::OnNatsPublish(const Message& message, ClientSession& client) {
   for (uint32_t i = 0; i < message.count; ++i) {
     const std::string_view payload = message.payload_line(i).substr(0, message.payload.size());
@@ -100,6 +124,7 @@ void MqttService::OnAccountsChanged(const accounts::Changes& changes) {
   for (const accounts::Change& change : changes) {
     const auto found = accounts_.find(change.id);
     if (found != accounts_.end() && change.version != nullptr) found->second->Locate();
+    if (copy_interest_ != nullptr) copy_interest_->Update(change.id);
   }
   if (sweepers_ != nullptr) sweepers_->OnAccountsChanged(changes);
 }
@@ -110,6 +135,7 @@ bool MqttService::is_idle() const {
 }
 
 void MqttService::OnSettings(const Options& before) {
+  StartCopyInterest();
   if (sweepers_ != nullptr &&
       before.mqtt.max_session_expiry != context_.options->mqtt.max_session_expiry) {
     sweepers_->Restart();
@@ -127,6 +153,7 @@ void MqttService::Export(handover::Writer& out) const {
       account->streams().Export(out);
       account->responses().Export(out);
       account->own_writes().Export(out);
+      if (const ImportBacklog* const backlog = FindBacklog(id)) backlog->Export(out);
     }
   }
   const handover::Writer::Group all(out);
@@ -148,6 +175,7 @@ void MqttService::Import(handover::Reader& in) {
       account.streams().Import(one);
       account.responses().Import(one);
       account.own_writes().Import(one);
+      if (one.more()) BacklogOf(account.id()).Import(one);
     });
   }
   for (handover::Reader all = fields.Group(); all.more();)

@@ -16,6 +16,8 @@
 
 namespace martlet::session {
 
+class CopyInterest;
+class ImportBacklog;
 class MqttAccount;
 class MqttClient;
 class MqttSession;
@@ -64,6 +66,10 @@ class MqttService {
   void RemoveQueue(uint64_t number) { queues_.erase(number); }
   StoreQueue* FindQueue(uint64_t number) const;
   void OnStreamsReady(AccountId account);
+  ImportBacklog& BacklogOf(AccountId importer);
+  /// Null: nothing waits for that account.
+  ImportBacklog* FindBacklog(AccountId importer) const;
+  void OnBacklogEmpty(AccountId importer);
 
   /// A NATS client has published a message or a run. Those with the headers of a QoS or of the
   /// retain flag are stored as if an MQTT client had.
@@ -84,6 +90,7 @@ class MqttService {
  private:
   void ImportSession(handover::Reader& in);
   void DeleteReleased();
+  void StartCopyInterest();
 
   ShardContext& context_;
   const std::string server_hash_;
@@ -97,6 +104,8 @@ class MqttService {
   absl::flat_hash_map<uint64_t, StoreQueue*> queues_;
   absl::flat_hash_map<AccountId, std::unique_ptr<MqttAccount>> accounts_;
   absl::flat_hash_map<uint64_t, std::unique_ptr<MqttSession>> sessions_;  // by client number
+  absl::flat_hash_map<AccountId, std::unique_ptr<ImportBacklog>> backlogs_;
+  std::unique_ptr<CopyInterest> copy_interest_;
   std::unique_ptr<Sweepers> sweepers_;
   std::vector<uint64_t> released_;
   base::Timer timer_ = base::Timer::Bind<&MqttService::DeleteReleased>(this);

@@ -8,6 +8,7 @@
 #include "mqtt/sparkplug.h"
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
+#include "session/mqtt/copy_scope.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -68,6 +69,15 @@ std::string SubjectOfCopy(std::string_view subject) {
   return stored;
 }
 
+void SendUnconfirmed(ShardContext& context, const Message& copy, const delivery::Source* link) {
+  if (link == nullptr) {
+    context.delivery->Publish(copy, nullptr);
+  } else {
+    context.delivery->PublishLinked(copy, std::string_view(), *link,
+                                    context.cache.Match(copy.account, copy.subject));
+  }
+}
+
 }  // namespace
 
 MappedSubject MapSubject(ShardContext& context, AccountId account, std::string_view subject,
@@ -111,8 +121,21 @@ void StoreCopies(const Publication& message, StoreQueue& writes) {
   if (message.retain) StoreRetained(message, headers, writes);
   if (message.qos == 0) return;
 
-  StoreImportedCopies(message, headers, writes, false);
-  if (!message.message_id.empty()) mqtt::AddHeader("Nats-Msg-Id", message.message_id, headers);
+  const std::vector<Importers::Copy> copies =
+      account.service().importers().CopiesOf(account.id(), message.subject);
+  Publication named = message;
+  std::string id;
+  std::string with_trail;
+  if (!copies.empty() && HasLeafLinks(*account.context().options)) {
+    // A linked server with the same imports makes the same copies.
+    if (named.message_id.empty()) named.message_id = id = account.service().NewMessageId();
+    with_trail = headers;
+    mqtt::AddHeader(kCopyTrailHeader,
+                    ExtendCopyTrail(account.context(), {}, account.id(), message.subject),
+                    with_trail);
+  }
+  StoreImportedCopies(named, copies, with_trail.empty() ? headers : with_trail, writes, nullptr);
+  if (!named.message_id.empty()) mqtt::AddHeader("Nats-Msg-Id", named.message_id, headers);
   // One with QoS 2 that has been sent must stay until its exchange is complete.
   if (account.streams().allows_ttl() && message.qos == 1) AddTtl(headers);
   writes.Add({.kind = StoreQueue::Kind::kRequired,
@@ -122,35 +145,50 @@ void StoreCopies(const Publication& message, StoreQueue& writes) {
               .body = std::string(message.body)});
 }
 
-void StoreImportedCopies(const Publication& message, std::string_view headers, StoreQueue& writes,
-                         bool only_in_cluster) {
+void StoreImportedCopies(const Publication& message, const std::vector<Importers::Copy>& copies,
+                         std::string_view headers, StoreQueue& writes,
+                         const delivery::Source* link) {
   MqttService& service = writes.account().service();
   Importers& importers = service.importers();
-  for (const Importers::Copy& copy : importers.CopiesOf(writes.account().id(), message.subject)) {
+  for (const Importers::Copy& copy : copies) {
     Importers::Streams streams = importers.StreamsOf(copy.account);
     if (streams != Importers::Streams::kInCluster && importers.MayLackLeader(copy.account) &&
         service.AccountOf(copy.account).has_local_streams()) {
       streams = Importers::Streams::kInCluster;
     }
-    const bool is_remote = streams == Importers::Streams::kRemote;
-    if (streams == Importers::Streams::kNone || (is_remote && only_in_cluster)) continue;
+    std::string subject = SubjectOfCopy(copy.subject);
+    // A linked server may want it for imports of its own.
+    if (streams == Importers::Streams::kNone &&
+        !service.bus().HasInterest(copy.account, subject, mqtt::kMessagePrefix))
+      continue;
     const MqttAccount& importer = service.AccountOf(copy.account);
     std::string own(headers);
     if (!message.message_id.empty())
       mqtt::AddHeader("Nats-Msg-Id", IdOfCopy(message.message_id, importer.name(), copy.subject),
                       own);
-    if (is_remote && importer.has_local_streams()) {
+    if (streams == Importers::Streams::kNone ||
+        (streams == Importers::Streams::kRemote && importer.has_local_streams())) {
       // The answers of other domains do not count, so none would come.
-      service.bus().Send(copy.account, SubjectOfCopy(copy.subject), {}, own, message.body);
+      SendUnconfirmed(service.context(),
+                      service.bus().Compose(copy.account, subject, own, message.body), link);
       continue;
     }
     // An importer's limits must not fail the exporter's publish.
     writes.Add({.kind = StoreQueue::Kind::kImported,
                 .account = copy.account,
-                .subject = SubjectOfCopy(copy.subject),
+                .subject = std::move(subject),
                 .headers = std::move(own),
                 .body = std::string(message.body)});
   }
+}
+
+std::string ExtendCopyTrail(const ShardContext& context, std::string_view trail, AccountId account,
+                            std::string_view subject) {
+  Message place;
+  place.account = account;
+  place.subject = subject;
+  const delivery::TrailStep step = context.TrailStepFor(place);
+  return std::string(trail).append(step.data(), step.size());
 }
 
 std::string IdOfCopy(std::string_view id, std::string_view account, std::string_view subject) {

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "mqtt/session_record.h"
+#include "session/mqtt/importers.h"
 #include "session/mqtt/store_queue.h"
 
 namespace martlet::session {
@@ -45,9 +47,17 @@ void PublishWithCopies(Publication message, Recipient* publisher, StoreQueue& wr
 /// account that the message enters through imports.
 void StoreCopies(const Publication& message, StoreQueue& writes);
 
-/// The part of that for other accounts. `headers` are those of a stored copy.
-void StoreImportedCopies(const Publication& message, std::string_view headers, StoreQueue& writes,
-                         bool only_in_cluster);
+/// In a copy: where it has been mapped or has left an account, as in delivery/import_trail.h.
+inline constexpr std::string_view kCopyTrailHeader = "Martlet-Mqtt-Trail";
+
+/// The part of StoreCopies() for other accounts. `headers` are those of a stored copy. `link` is
+/// the one by which the message has come, or null.
+void StoreImportedCopies(const Publication& message, const std::vector<Importers::Copy>& copies,
+                         std::string_view headers, StoreQueue& writes,
+                         const delivery::Source* link);
+/// That trail with one more step.
+std::string ExtendCopyTrail(const ShardContext& context, std::string_view trail, AccountId account,
+                            std::string_view subject);
 /// The id of a further copy, which every server derives alike.
 std::string IdOfCopy(std::string_view id, std::string_view account, std::string_view subject);
 /// For publishers that cannot be stopped. Counts and logs the loss if there is none.

@@ -7,6 +7,9 @@
 
 #include "base/go_text.h"
 #include "mqtt/write_order.h"
+#include "session/mqtt/copy_interest.h"
+#include "session/mqtt/copy_scope.h"
+#include "session/mqtt/import_backlog.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -44,10 +47,34 @@ StoreQueue::~StoreQueue() { account_.service().RemoveQueue(number_); }
 
 bool StoreQueue::is_stalled() const {
   constexpr uint64_t kStalledMs = 1000;
-  return !empty() && account_.context().timers.now() >= progress_ms_ + kStalledMs;
+  return !empty() && waited_ms() >= kStalledMs;
+}
+
+uint64_t StoreQueue::waited_ms() const { return account_.context().timers.now() - progress_ms_; }
+
+ImportBacklog* StoreQueue::BacklogFor(const Write& write) const {
+  if (write.kind != Kind::kImported || is_backlog_) return nullptr;
+  return account_.service().FindBacklog(write.account);
+}
+
+bool StoreQueue::HasUnconfirmedCopy(AccountId importer) const {
+  const auto last = last_copies_.find(std::pair(importer, false));
+  return last != last_copies_.end() && last->second >= first_ &&
+         !writes_[last->second - first_].is_done;
+}
+
+void StoreQueue::OnBacklogEmpty(AccountId importer) {
+  if (!HasUnconfirmedCopy(importer)) return;
+  const auto first = std::ranges::find_if(writes_, [&](const Write& write) {
+    return write.kind == Kind::kImported && write.account == importer && !write.is_done;
+  });
+  if (first != writes_.end()) SendDeferred(&*first);
 }
 
 void StoreQueue::Add(Write write) {
+  ImportBacklog* const backlog = BacklogFor(write);
+  if (backlog != nullptr && backlog->takes_new_copies() && !HasUnconfirmedCopy(write.account))
+    return backlog->Add(write);
   ShardContext& context = account_.context();
   if (number_ == 0) number_ = account_.service().AddQueue(*this);
   if (empty()) progress_ms_ = context.timers.now();
@@ -92,9 +119,10 @@ void StoreQueue::AckAfterWrites(const mqtt::Ack& ack) {
 void StoreQueue::Transmit(Write& write) {
   const bool is_own = write.account == account_.id();
   MqttAccount& account = is_own ? account_ : account_.service().AccountOf(write.account);
-  if (is_own && account.streams().Require() != StreamSetup::State::kReady) return Block();
+  if (is_own && !is_backlog_ && account.streams().Require() != StreamSetup::State::kReady)
+    return Block();
   const Write* const previous = PreviousOf(write);
-  write.is_deferred = previous != nullptr && previous->is_deferred;
+  write.is_deferred = previous != nullptr ? previous->is_deferred : BacklogFor(write) != nullptr;
   if (write.is_deferred) return;
 
   std::string& reply = account_.service().scratch().reply;
@@ -119,8 +147,14 @@ void StoreQueue::Transmit(Write& write) {
   } else {
     Recipient* const publisher =
         host_ == nullptr || write.kind == Kind::kDelete ? nullptr : host_->publisher();
-    is_taken = account.bus().Send(write.account, write.subject, reply, write.headers, write.body,
-                                  publisher);
+    std::string buffer;
+    const std::string_view headers =
+        IsCopy(write) ? WithCopyScope(account, write.subject, write.headers, buffer)
+                      : std::string_view(write.headers);
+    is_taken =
+        account.bus().Send(write.account, write.subject, reply, headers, write.body, publisher) &&
+        (!IsCopy(write) ||
+         IsWantedBeyondCopyInterest(account.context(), write.account, write.subject));
   }
   if (is_taken || write.kind == Kind::kImported) return;
   account.streams().Recheck();
@@ -209,6 +243,13 @@ void StoreQueue::Fail(Write& write, mqtt::Reason reason, std::string_view why) {
                      " for account " + base::GoQuote(account_.name()) + ": " + std::string(why));
 }
 
+void StoreQueue::FailAll(std::string_view why) {
+  for (Write& write : writes_) {
+    if (!write.is_done) Fail(write, mqtt::Reason::kServerUnavailable, why);
+  }
+  Advance();
+}
+
 void StoreQueue::Advance() {
   for (; settled_ < writes_.size(); ++settled_) {
     Write& write = writes_[settled_];
@@ -267,20 +308,20 @@ void StoreQueue::GiveUpOverdue() {
   const ShardContext& context = account_.context();
   const StreamSetup& streams = account_.streams();
   Importers& importers = account_.service().importers();
-  const uint64_t waited_ms = context.timers.now() - progress_ms_;
   const uint64_t timeout_ms = mqtt_limits::ApiTimeoutMs(*context.options);
   for (Write& write : writes_) {
     if (write.is_done) continue;
-    const bool is_imported = write.kind == Kind::kImported;
-    const bool has_failed = !is_imported && streams.state() == StreamSetup::State::kFailed;
-    if (is_imported) {
-      if (waited_ms < timeout_ms ||
-          (waited_ms < 2 * timeout_ms && importers.Listens(write.account)))
+    if (write.kind == Kind::kImported) {
+      if (waited_ms() < timeout_ms ||
+          (waited_ms() < 2 * timeout_ms && importers.Listens(write.account)))
         continue;
-      importers.OnSilent(write.account);
-    } else if (!has_failed && waited_ms < mqtt_limits::ApiDeadlineMs(*context.options)) {
+      account_.service().BacklogOf(write.account).Add(write);
+      write.is_done = true;
+      write.is_deferred = false;
       continue;
     }
+    const bool has_failed = streams.state() == StreamSetup::State::kFailed;
+    if (!has_failed && waited_ms() < mqtt_limits::ApiDeadlineMs(*context.options)) continue;
     Fail(write, has_failed ? mqtt::Reason::kUnspecified : mqtt::Reason::kServerUnavailable,
          has_failed ? streams.failure().description : "JetStream has not answered in time");
   }
@@ -290,7 +331,7 @@ void StoreQueue::OnTimer() {
   ShardContext& context = account_.context();
   const uint64_t now = context.timers.now();
   const uint64_t timeout_ms = StoreTimeoutMs(*context.options);
-  GiveUpOverdue();
+  if (!is_backlog_) GiveUpOverdue();
   bool has_conflict = false;
   for (Write& write : writes_) {
     if (write.kind == Kind::kHold && !holds_) write.is_done = true;

@@ -18,6 +18,7 @@
 
 namespace martlet::session {
 
+class ImportBacklog;
 class MqttAccount;
 
 /// Writes are under way together. An ack leaves when all writes before it are stored, so acks keep
@@ -32,7 +33,7 @@ class StoreQueue {
     kNothing,   // only an ack
     kRequired,  // its failure fails the next ack
     kOptional,  // its failure is only counted
-    kImported,  // the same in another account, which delays acks only briefly
+    kImported,  // the same in another account, which moves to its ImportBacklog if it is late
     kHold,      // a message with QoS 2 until its PUBREL
     kDelete,    // of such a message, once all earlier writes are stored
   };
@@ -75,8 +76,9 @@ class StoreQueue {
     ~Host() = default;
   };
 
-  /// `host` is null for the server's own writes.
-  StoreQueue(MqttAccount& account, Host* host) : account_(account), host_(host) {}
+  /// `host` is null for the server's own writes. The queue of an ImportBacklog never gives up.
+  StoreQueue(MqttAccount& account, Host* host, bool is_backlog = false)
+      : account_(account), host_(host), is_backlog_(is_backlog) {}
   ~StoreQueue();
   StoreQueue(const StoreQueue&) = delete;
   StoreQueue& operator=(const StoreQueue&) = delete;
@@ -86,6 +88,9 @@ class StoreQueue {
   void OnReply(uint64_t number, MqttAccount& from, const BusMessage& message);
   /// Sends all that is not stored yet.
   void Retry();
+  /// Sends the copies that have waited behind that importer's backlog.
+  void OnBacklogEmpty(AccountId importer);
+  void FailAll(std::string_view why);
 
   void ReplaceHeld();
   /// The client is gone. It repeats what had no PUBREC, so that must not be held behind its back.
@@ -98,6 +103,8 @@ class StoreQueue {
   bool is_overfull() const { return writes_.size() >= 64 * kWritesMax || bytes_ >= 8 * kBytesMax; }
   /// Whether nothing has been stored for a while.
   bool is_stalled() const;
+  /// Since a write has last left it.
+  uint64_t waited_ms() const;
 
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);
@@ -106,6 +113,9 @@ class StoreQueue {
   static constexpr size_t kWritesMax = 1024;
   static constexpr size_t kBytesMax = size_t{8} << 20;
 
+  /// Of the importer for which this is a copy. Null: it has none, or that is empty.
+  ImportBacklog* BacklogFor(const Write& write) const;
+  bool HasUnconfirmedCopy(AccountId importer) const;
   void Append(Write write);
   /// Null: there is none, or it is done.
   Write* PreviousOf(const Write& write);
@@ -122,6 +132,7 @@ class StoreQueue {
 
   MqttAccount& account_;
   Host* const host_;
+  const bool is_backlog_;
   uint64_t number_ = 0;  // in the service; 0: it has never written
   std::deque<Write> writes_;
   /// The number of the last copy for each account's stream of retained messages, and of others.

@@ -27,3 +27,20 @@ def metric(server, name):
     found = [float(line.split()[-1]) for line in lines if line.startswith("martlet_mqtt_" + name)]
     assert found, name
     return sum(found)
+
+
+def check_secret_stays(device, near, far, **login):
+    """t/secret is denied on the way from `near` to `far`. Each side still gets its own messages."""
+    here, there, writer = device(near, "here", **login), device(far, "there", **login), device(near, "w", **login)
+    for reader in (here, there):
+        reader.subscribe("t/+", 2)
+    for topic, qos in (("t/secret", 1), ("t/secret", 2), ("t/open", 1)):
+        assert writer.publish(topic, qos=qos, retain=True) == 0
+        assert here.message().topic == topic
+    assert there.message().topic == "t/open"
+    for one, first in ((near, "t/secret"), (far, "t/open")):
+        late = device(one, "late " + first, **login)
+        late.subscribe("t/+")
+        assert late.message().topic == first
+    device(far, "other", **login).publish("t/secret", b"own", 1)
+    assert there.message().payload == b"own"

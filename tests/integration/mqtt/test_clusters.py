@@ -6,7 +6,7 @@ import pytest
 
 from account_user import User
 from harness import expect_delivery, free_port, wait_for
-from mqtt_stage import PERSISTENT
+from mqtt_stage import PERSISTENT, check_secret_stays, metric
 from mqtt_wire import PUBACK, PUBCOMP, PUBREC, PUBREL, mqtt_port
 from replicated import ROUTES_PER_PEER, Cluster, Member, accounts, working_routes
 from roaming_devices import Traffic
@@ -211,6 +211,35 @@ def test_the_first_copy_for_an_importer_waits_for_its_leader(cluster, device):
     writer.expect_ack(PUBACK, packet_id)
     writer.publish("t/x", b"second", 1)
     assert device(near, "absent", clean=False, **APP).message().payload == b"first"
+
+
+def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device):
+    three = cluster("js_api_timeout: 2s", IMPORTING)
+    three.app.api("STREAM.CREATE.$MQTT_msgs", name="$MQTT_msgs", subjects=["$MQTT.msgs.>"], retention="interest")
+    holder = three.leader("$MQTT_msgs")
+    near = three.others(holder)[0]
+    absent = device(near, "absent", clean=False, **APP)
+    absent.subscribe("t/+", 2)
+    absent.disconnect()
+    writer = device(near, "w", clean=False, user="other", password="other")
+    holder.retire()
+    count = 1100  # more than are sent at a time
+    for first in range(0, count, 100):
+        for packet_id in [writer.send_publish("t/x", b"%d" % number, 1) for number in range(first, first + 100)]:
+            writer.expect_ack(PUBACK, packet_id)
+    near.wait_for_log("wait in memory")
+    assert near.upgrade().returncode == 0
+    three.revive()
+    writer.publish("t/x", b"%d" % count, 2)
+    reader = device(near, "absent", clean=False, **APP)
+    assert [int(reader.message().payload) for _ in range(count + 1)] == list(range(count + 1))
+    assert metric(near, "store_failures") == 0
+
+
+@pytest.mark.parametrize("rule", ["import", "export"])
+def test_the_denials_of_routes_cover_stored_copies(cluster, device, rule):
+    three = cluster(route_keys=f"permissions {{ {rule} {{ deny: t.secret }} }}\n")
+    check_secret_stays(device, *three.members[:2], **APP)
 
 
 def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):

@@ -6,8 +6,8 @@ import signal
 import pytest
 
 from account_user import User, accounts, wait_for_path
-from harness import expect_delivery, wait_for
-from mqtt_stage import metric
+from harness import expect_delivery, free_port, wait_for
+from mqtt_stage import check_secret_stays, metric
 from mqtt_wire import PUBCOMP, PUBREC, PUBREL
 
 SERVES, STREAMS = 'exports: [{service: "*.*"}]\n', 'exports: [{stream: "*.*"}]\n'
@@ -48,24 +48,27 @@ def with_streams(blocks):
 
 @pytest.fixture
 def node(server, backend):
-    """A hub, or a leaf node whose account `linked` is joined to A on `hub`."""
-    def start(name, top, hub=None, linked="A", has_store=True, keys=""):
-        link = (f'remotes: [{{account: {linked}, url: "nats://a:p@127.0.0.1:{hub.leaf_port}", {keys}}}]' if hub
-                else "listen: 127.0.0.1:-1")
+    """A hub, or a leaf node whose accounts `linked` are joined to the accounts `to` on `hub`."""
+    def start(name, top, hub=None, linked="A", has_store=True, keys="", to="a"):
+        link = "listen: 127.0.0.1:-1"
+        if hub:
+            remotes = (f'{{account: {own}, url: "nats://{user}:p@127.0.0.1:{hub.leaf_port}", {keys}}}'
+                       for own, user in zip(linked, to, strict=True))
+            link = f"remotes: [{', '.join(remotes)}]"
         store = f'jetstream {{store_dir: "{{dir}}/store", domain: {name}}}\n' if has_store else ""
         base = (f"server_name: {name}\nhttp: 127.0.0.1:-1\nleafnodes {{{link}}}\n{store}"
                 f"mqtt {{listen: 127.0.0.1:-1, {'' if has_store else 'js_domain: hub'}}}\n")
         one = server("--io_backend", backend, "--shards", "2", config=base + top)
         one.base = base
-        if hub:
-            settle(one, hub, linked)
+        for own, user in zip(linked, to, strict=True) if hub else ():
+            settle(one, hub, own, user)
         return one
     return start
 
 
-def settle(near, far, account="A"):
-    """Until `near` knows what account A wants on `far`."""
-    with User(near, account.lower()) as publisher, User(far, "a").subscribe("probe") as subscriber:
+def settle(near, far, account="A", user="a"):
+    """Until `near` knows what the account of `user` wants on `far`."""
+    with User(near, account.lower()) as publisher, User(far, user).subscribe("probe") as subscriber:
         wait_for_path(publisher, "probe", subscriber)
 
 
@@ -88,6 +91,23 @@ def check_all_kinds(device, near, reader, level):
             message = reader.message()
             expect_delivery(message[:3] == (f"{level}/{kind}{name}", b"x", qos), f"{message} for {kind}{name}")
     assert metric(near, "store_failures") == 0
+
+
+def check_present_and_absent(device, near, far, user, level, *paths):
+    """`paths` has the arguments of settle() for each link, from the last to the first."""
+    absent = device(far, "absent", clean=False, **login(user))
+    absent.subscribe(f"{level}/+", 2)
+    absent.disconnect()
+    for path in paths:
+        settle(*path)
+    writer = device(near, "w", **login("a"))
+    for number in range(6):
+        assert writer.publish(f"t/{number}", qos=1 + number % 2) == 0
+    reader = device(far, "absent", clean=False, **login(user))
+    assert [reader.message().topic for _ in range(6)] == [f"{level}/{number}" for number in range(6)]
+    for path in paths:
+        settle(*path)
+    check_all_kinds(device, near, reader, level)
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -126,10 +146,100 @@ def test_the_account_of_the_link_needs_no_streams_on_the_hub(node, device, way):
     level, blocks = WAYS[way]
     hub = node("hub", with_streams(blocks))
     leaf = node("leaf", with_streams({"A": ""}), hub)
-    reader = device(hub, "r", **login(list(blocks)[-1]))
-    reader.subscribe(f"{level}/+", 2)
-    settle(leaf, hub)
-    check_all_kinds(device, leaf, reader, level)
+    check_present_and_absent(device, leaf, hub, list(blocks)[-1], level, (leaf, hub))
+
+
+@pytest.mark.parametrize("way", ["mapping", "mapping-stream", "service"])
+def test_a_leaf_without_a_store_maps_and_imports_what_comes_from_the_hub(node, device, way):
+    level, blocks = WAYS[way]
+    names = "".join(blocks)
+    hub = node("hub", with_streams(dict.fromkeys(blocks, "")))
+    leaf = node("leaf", with_streams(blocks), hub, names, has_store=False, to=names.lower())
+    check_present_and_absent(device, hub, leaf, names[-1], level, (hub, leaf))
+
+
+def test_an_import_follows_another_behind_a_second_link(node, device):
+    hub = node("hub", with_streams(WAYS["stream"][1]))
+    near = node("near", with_streams({"A": ""}), hub)
+    far = node("far", with_streams({"A": STREAMS, "B": reads("u", "v")}), hub, to="b")
+    check_present_and_absent(device, near, far, "b", "v", (hub, far, "B"), (near, hub))
+
+
+def test_the_members_of_a_leaf_cluster_import_a_message_once(node, device):
+    hub, port = node("hub", with_streams({"A": "", "B": ""})), free_port()
+    top = with_streams(WAYS["stream"][1])
+    members = [node(f"leaf{number}", top + f"cluster {{name: L, {keys}}}", hub, "AB", False, to="ab")
+               for number, keys in enumerate([f"listen: 127.0.0.1:{port}",
+                                              f'listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:{port}"]'])]
+    check_present_and_absent(device, hub, members[0], "b", "u", *((hub, member) for member in members))
+
+
+@pytest.mark.parametrize("has_store", [False, True])
+@pytest.mark.parametrize("kind", ["the same", "opposite"])
+def test_imports_on_both_sides_store_a_message_once(node, device, kind, has_store):
+    blocks = WAYS["stream"][1]
+    hub = node("hub", with_streams(blocks))
+    opposite = {"A": reads("u", "t").replace("account: A", "account: B"), "B": STREAMS}
+    leaf = node("leaf", with_streams(blocks if kind == "the same" else opposite), hub, "AB", has_store, to="ab")
+    readers = [device(hub, "r", **login(user)) for user in "ab"]
+    for reader, user in zip(readers, "ab", strict=True):
+        reader.subscribe("+/+", 2)
+        device(leaf, "creates the streams", clean=False, **login(user))
+        settle(hub, leaf, user, user)
+    writer = device(hub, "w", **login("a"))
+    for number in range(10):
+        writer.publish(f"t/{number}", qos=1 + number % 2)
+        assert [reader.message().topic for reader in readers] == [f"t/{number}", f"u/{number}"]
+
+
+def test_opposite_mappings_store_each_topic_once(node, device):
+    hub = node("hub", with_streams({"A": maps("t", "u")}))
+    leaves = [node(name, with_streams({"A": maps("u", "t")}), hub, has_store=False) for name in ("one", "two")]
+    reader, writer = device(hub, "r", **login("a")), device(leaves[0], "w", **login("a"))
+    reader.subscribe("+/+", 2)
+    for number in range(10):
+        writer.publish(f"t/{number}", qos=2)
+        assert {reader.message().topic for _ in range(2)} == {f"t/{number}", f"u/{number}"}
+
+
+@pytest.mark.parametrize("rule", ["deny_exports", "deny_imports", "publish", "subscribe"])
+def test_a_link_denies_a_topic_to_devices_that_share_a_stream(node, device, rule):
+    top = with_streams({"A": ""})
+    is_on_leaf = rule.startswith("deny")
+    rights = "" if is_on_leaf else f", permissions: {{{rule}: {{deny: t.secret}}}}"
+    hub = node("hub", top.replace("password: p", "password: p}, {user: l, password: p" + rights, 1))
+    leaf = node("leaf", top, hub, has_store=False, keys=f"{rule}: t.secret" if is_on_leaf else "", to="l")
+    check_secret_stays(device, *((leaf, hub) if rule in ("deny_exports", "publish") else (hub, leaf)), **login("a"))
+
+
+def test_a_hub_confines_the_denied_copy_of_an_earlier_release(node, device):
+    top = with_streams({"A": ""})
+    hub = node("hub", top.replace("password: p", "password: p}, {user: l, password: p, "
+                                                 "permissions: {publish: {deny: t.secret}}", 1))
+    leaf = node("leaf", top, hub, has_store=False, to="l")
+    here, there = device(leaf, "here", **login("a")), device(hub, "there", **login("a"))
+    for reader in (here, there):
+        reader.subscribe("t/+", 1)
+    with User(leaf, "a").subscribe("stored") as earlier:
+        for name in ("secret", "open"):
+            earlier.publish(f"$MQTT.msgs.t.{name}", b"x", "stored", headers={"Nmqtt-Pub": "1"})
+            assert json.loads(earlier.next().body)["seq"]
+            assert here.message().topic == f"t/{name}"
+    assert there.message().topic == "t/open"
+
+
+def test_a_hub_passes_no_denied_copy_from_one_leaf_to_another(node, device):
+    top = with_streams({"A": ""})
+    hub = node("hub", top.replace("password: p", "password: p}, {user: l, password: p, "
+                                                 "permissions: {subscribe: {deny: t.secret}}", 1))
+    near, far = node("near", top, hub, has_store=False), node("far", top, hub, to="l")
+    reader = device(far, "r", **login("a"))
+    reader.subscribe("t/+", 1)
+    settle(hub, far)
+    writer = device(near, "w", **login("a"))
+    for topic in ("t/secret", "t/open"):
+        assert writer.publish(topic, qos=1) == 0
+    assert reader.message().topic == "t/open"
 
 
 @pytest.mark.parametrize("way", ["stream", "service-mapping"])
