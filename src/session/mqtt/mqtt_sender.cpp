@@ -7,6 +7,7 @@
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
 #include "session/mqtt/consumer_feed.h"
+#include "session/mqtt/copy_scope.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_client.h"
 #include "session/mqtt/mqtt_limits.h"
@@ -134,7 +135,9 @@ bool MqttSender::TrySend(const Offer& offer) {
   if (qos > 0 &&
       unfinished_ >= std::min(mqtt_.receive_maximum(), mqtt_limits::MaxAckPending(options)))
     return false;
-  if (!IsForClient(offer) || (offer.feed == nullptr && mqtt_.HasNewerMessage(offer.subject))) {
+  const bool is_retained = offer.feed == nullptr;
+  if (!IsForClient(offer) || (is_retained && mqtt_.HasNewerMessage(offer.subject)) ||
+      !IsCopyInScope(mqtt_.session().account(), offer.subject, offer.headers, is_retained)) {
     if (offer.feed != nullptr) offer.feed->Skip(offer.sequence, offer.delivery);
     return true;
   }
