@@ -67,11 +67,13 @@ void MqttClient::StartClock() {
 void MqttClient::OnBytes(std::string_view bytes, base::KeptMemory* memory) {
   last_input_ms_ = client_.context().timers.now();
   input_.Take(client_, bytes, memory, [this] { Process(); });
+  BeginQueued();
 }
 
 void MqttClient::OnResume() {
   last_input_ms_ = client_.context().timers.now();
   input_.Resume(client_, [this] { Process(); });
+  BeginQueued();
   if (is_taken_over_ && !client_.paused()) CloseForTakeover();
 }
 
@@ -91,6 +93,21 @@ size_t MqttClient::PacketBytesMax() const {
   return static_cast<size_t>(std::max<int64_t>(payload + topic, 16));
 }
 
+bool MqttClient::has_queued() const {
+  return parts_ != nullptr && !parts_->subscriber.queued().empty();
+}
+
+// Packets stay queued only while the input pauses.
+void MqttClient::BeginQueued() {
+  while (has_queued() && !client_.paused() && !client_.closing()) {
+    client_.context().outbox.ClearDeferred();
+    parts_->subscriber.BeginRequest();
+    parts_->publisher.set_marks_origin(parts_->subscriber.has_no_local());
+    if (client_.context().outbox.deferred() != 0) client_.PauseForRings();
+    client_.CheckShare();
+  }
+}
+
 void MqttClient::Process() {
   using Result = mqtt::PacketReader::Result;
   ShardContext& context = client_.context();
@@ -102,6 +119,11 @@ void MqttClient::Process() {
   }
   mqtt::Packet packet;
   while (!client_.paused() && !client_.closing()) {
+    if (has_queued() && reader.Peek() >= 0 &&
+        !parts_->subscriber.MayReadAhead(static_cast<uint8_t>(reader.Peek()))) [[unlikely]] {
+      BeginQueued();
+      continue;
+    }
     const Result result = reader.Next(PacketBytesMax(), packet);
     if (result == Result::kNeedMore) return;
     if (result == Result::kTooLarge) return Refuse({Reason::kPacketTooLarge, "packet too large"});
@@ -140,8 +162,7 @@ mqtt::Fault MqttClient::Execute(const mqtt::Packet& packet) {
                 .size() > packet_bytes_max_) {
       return {Reason::kPacketTooLarge, "its maximum packet size is below that of the answer"};
     }
-    parts_->subscriber.OnRequest(packet.type(), request);
-    parts_->publisher.set_marks_origin(parts_->subscriber.has_no_local());
+    parts_->subscriber.Queue(packet);
     return {};
   }
   mqtt::Ack ack;
@@ -256,7 +277,7 @@ mqtt::Fault MqttClient::OnDisconnect(const mqtt::Packet& packet) {
 // Its last packets may be waiting behind a SUBSCRIBE, and a DISCONNECT among them.
 void MqttClient::OnTakeover() {
   constexpr uint64_t kFinishMs = 500;
-  if (parts_ == nullptr || (!client_.paused() && input_.unread().empty()))
+  if (parts_ == nullptr || (!client_.paused() && input_.unread().empty() && !has_queued()))
     return CloseForTakeover();
   if (!std::exchange(is_taken_over_, true)) client_.context().timers.Arm(timer_, kFinishMs);
 }
@@ -327,7 +348,7 @@ void MqttClient::OnTimer() {
   client_.Close(CloseReason::kStaleConnection);
 }
 
-void MqttClient::Export(handover::Writer& out) const {
+void MqttClient::Export(handover::Writer& out) {
   const handover::Writer::Group group(out);
   out.Enum(stage_);
   out.Enum(version_);
@@ -338,7 +359,16 @@ void MqttClient::Export(handover::Writer& out) const {
   out.Number(packet_bytes_max_);
   out.Number(client_.context().timers.now() - last_input_ms_);
   out.Text(connect_);
-  input_.Export(out);
+  // Release 0.2.0 takes over only the first packet of a request, and reads the others again.
+  const std::string_view joined = parts_ == nullptr ? "" : parts_->subscriber.joined();
+  {
+    const handover::Writer::Group input(out);
+    if (!joined.empty()) out.Text(joined);
+    if (has_queued()) out.Text(parts_->subscriber.queued());
+    if (!input_.parser().unfinished().empty()) out.Text(input_.parser().unfinished());
+    input_.unread().Export(out);
+  }
+  out.Flag(!joined.empty());
 }
 
 void MqttClient::Import(handover::Reader& in) {
@@ -353,7 +383,9 @@ void MqttClient::Import(handover::Reader& in) {
   const uint64_t now = client_.context().timers.now();
   last_input_ms_ = now - std::min(now, fields.Number());
   connect_ = fields.Text();
-  input_.Import(fields);
+  handover::Reader input = fields.Group();
+  if (fields.Flag()) input.Text();  // the subscriber has these packets
+  input_.unread().Import(input);
   const bool needs_connect = stage_ == Stage::kLoggingIn || stage_ == Stage::kOpening;
   if (version_ < mqtt::Version::k31 || (needs_connect && ConnectIn(connect_).version != version_) ||
       (stage_ != Stage::kNew && client_.identity().mqtt_client().empty())) {

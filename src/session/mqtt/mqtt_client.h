@@ -28,7 +28,8 @@ class MqttSession;
 ///   MqttSender       PUBACK, PUBREC, PUBCOMP
 ///   MqttSubscriber   SUBSCRIBE, UNSUBSCRIBE
 ///
-/// Its input pauses while a packet waits for JetStream, so packets take effect in order.
+/// Its input pauses while a packet waits for JetStream, so packets take effect in order. Only acks
+/// can pass a SUBSCRIBE or UNSUBSCRIBE.
 ///
 /// Ownership: owned by the ClientSession, until that is detached.
 /// Thread:    its shard's.
@@ -73,7 +74,7 @@ class MqttClient final : public delivery::MqttOutput {
   void UpdatePause();
 
   /// All that needs no session.
-  void Export(handover::Writer& out) const;
+  void Export(handover::Writer& out);
   void Import(handover::Reader& in);
   void ExportSession(handover::Writer& out) const;
   bool awaits_session() const { return stage_ >= Stage::kOpening && session_ == nullptr; }
@@ -85,6 +86,8 @@ class MqttClient final : public delivery::MqttOutput {
   struct Parts;
 
   void Process();
+  bool has_queued() const;
+  void BeginQueued();
   size_t PacketBytesMax() const;
   mqtt::Fault Execute(const mqtt::Packet& packet);
   mqtt::Fault OnConnect(const mqtt::Packet& packet);

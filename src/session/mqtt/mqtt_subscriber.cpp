@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <ranges>
+#include <set>
+#include <span>
+#include <tuple>
 #include <utility>
 
 #include "base/go_text.h"
+#include "mqtt/packet_reader.h"
 #include "mqtt/topic.h"
 #include "session/client/client_session.h"
 #include "session/lower_limit.h"
@@ -110,16 +114,73 @@ Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos) {
   return is_full ? Reason::kQuotaExceeded : Reason::kSuccess;
 }
 
-void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) {
-  ShardContext& context = mqtt_.client().context();
+// The acks of retained messages come between the SUBSCRIBEs, and do not depend on them.
+bool MqttSubscriber::MayReadAhead(uint8_t first_byte) const {
+  const auto type = static_cast<PacketType>(first_byte / 16);
+  return queued_.size() < kQueuedBytesMax &&
+         (type == PacketType::kSubscribe || type == PacketType::kUnsubscribe ||
+          type == PacketType::kPuback || type == PacketType::kPubrec ||
+          type == PacketType::kPubcomp);
+}
+
+void MqttSubscriber::BeginRequest() {
   // What other shards have published before is in front of it.
-  context.drain_inbound();
-  const bool subscribes = type == PacketType::kSubscribe;
-  request_ = std::make_unique<Request>(
-      Request{subscribes ? PacketType::kSuback : PacketType::kUnsuback, request.packet_id});
+  mqtt_.client().context().drain_inbound();
+  const bool saves = TakeQueued();
+  if (feeds_.awaits_sequence()) {
+    // After a crash, a message must not be repeated with another QoS than it was sent with.
+    sender_.Hold(true);
+    mqtt_.session().MarkChanged();
+  } else if (saves || feeds_.has_unsaved()) {
+    mqtt_.session().Save();
+  } else {
+    request_->step = Request::Step::kCreating;
+    Continue();
+  }
+  mqtt_.UpdatePause();
+}
+
+// Returns whether the record has to be saved.
+bool MqttSubscriber::TakeQueued() {
+  // The first answer waits for all of them.
+  constexpr size_t kJoinedItemsMax = 256;
+  const std::string bytes = std::exchange(queued_, {});
+  mqtt::PacketReader reader;
+  reader.Push(bytes);
+  // A filter that is named again gets its retained messages again.
+  std::set<std::string_view> named;
+  const auto is_named = [&](const auto& entry) { return named.contains(entry.filter); };
   bool saves = false;
-  for (const mqtt::Subscribe::Entry& entry : request.entries) {
-    ++context.operation_steps;
+  mqtt::Packet packet;
+  while (reader.Next(bytes.size(), packet) == mqtt::PacketReader::Result::kPacket) {
+    mqtt::Subscribe one;
+    std::ignore = Decode(packet, mqtt_.version(), one);
+    const PacketType answer =
+        packet.type() == PacketType::kSubscribe ? PacketType::kSuback : PacketType::kUnsuback;
+    if (request_ == nullptr) {
+      request_ = std::make_unique<Request>(Request{answer});
+    } else if (answer == request_->answer &&
+               request_->items.size() + one.entries.size() <= kJoinedItemsMax &&
+               std::ranges::none_of(one.entries, is_named)) {
+      request_->joined.append(packet.bytes);
+    } else {
+      queued_.assign(packet.bytes).append(reader.TakeRest());
+      break;
+    }
+    for (size_t i = 0; i < std::min(one.entries.size(), kJoinedItemsMax); ++i)
+      named.insert(one.entries[i].filter);
+    saves |= AddItems(one);
+  }
+  return saves;
+}
+
+// Returns whether the record has to be saved.
+bool MqttSubscriber::AddItems(const mqtt::Subscribe& packet) {
+  const bool subscribes = request_->answer == PacketType::kSuback;
+  request_->answers.push_back({packet.packet_id, packet.entries.size()});
+  bool saves = false;
+  for (const mqtt::Subscribe::Entry& entry : packet.entries) {
+    ++mqtt_.client().context().operation_steps;
     Item& item = request_->items.emplace_back();
     if (subscribes && request_->items.size() > mqtt_limits::kFiltersInPacket) {
       item.reason = Reason::kQuotaExceeded;
@@ -141,17 +202,7 @@ void MqttSubscriber::OnRequest(PacketType type, const mqtt::Subscribe& request) 
       item.reason = Reason::kNoSubscriptionExisted;
     }
   }
-  if (feeds_.awaits_sequence()) {
-    // After a crash, a message must not be repeated with another QoS than it was sent with.
-    sender_.Hold(true);
-    mqtt_.session().MarkChanged();
-  } else if (saves || feeds_.has_unsaved()) {
-    mqtt_.session().Save();
-  } else {
-    request_->step = Request::Step::kCreating;
-    Continue();
-  }
-  mqtt_.UpdatePause();
+  return saves;
 }
 
 // Returns whether the record has to be saved.
@@ -316,10 +367,12 @@ void MqttSubscriber::Continue() {
 void MqttSubscriber::Finish() {
   timer_.Disarm();
   const std::unique_ptr<Request> request = std::move(request_);
-  std::vector<Reason> reasons;
-  reasons.reserve(request->items.size());
-  for (const Item& item : request->items) reasons.push_back(item.reason);
-  mqtt_.Send(mqtt::EncodeSuback(mqtt_.version(), request->answer, request->packet_id, reasons));
+  auto item = request->items.begin();
+  for (const Answer& answer : request->answers) {
+    std::vector<Reason> reasons(answer.items);
+    for (Reason& reason : reasons) reason = (item++)->reason;
+    mqtt_.Send(mqtt::EncodeSuback(mqtt_.version(), request->answer, answer.packet_id, reasons));
+  }
   sender_.Hold(false);
   mqtt_.UpdatePause();
 }
@@ -349,15 +402,30 @@ void MqttSubscriber::DropForbidden() {
 }
 
 void MqttSubscriber::Export(handover::Writer& out) const {
-  const handover::Writer::Group group(out);
-  feeds_.Export(out);
-  sender_.Export(out);
-  retained_.Export(out);
-  if (request_ == nullptr) return;
-  out.Enum(request_->answer);
-  out.Number(request_->packet_id);
-  out.Flag(request_->step == Request::Step::kReading);
-  for (const Item& item : request_->items) {
+  {
+    const handover::Writer::Group group(out);
+    feeds_.Export(out);
+    sender_.Export(out);
+    retained_.Export(out);
+    if (request_ == nullptr) return;
+    out.Enum(request_->answer);
+    out.Number(request_->answers[0].packet_id);
+    out.Flag(request_->step == Request::Step::kReading);
+    ExportItems(0, request_->answers[0].items, out);
+  }
+  const handover::Writer::Group others(out);
+  out.Text(request_->joined);
+  size_t first = request_->answers[0].items;
+  for (const Answer& answer : std::span(request_->answers).subspan(1)) {
+    const handover::Writer::Group one(out);
+    out.Number(answer.packet_id);
+    ExportItems(first, answer.items, out);
+    first += answer.items;
+  }
+}
+
+void MqttSubscriber::ExportItems(size_t first, size_t count, handover::Writer& out) const {
+  for (const Item& item : std::span(request_->items).subspan(first, count)) {
     const handover::Writer::Group one(out);
     out.Text(item.key);
     out.Enum(item.reason);
@@ -379,11 +447,22 @@ void MqttSubscriber::Import(handover::Reader& in) {
   sender_.Import(fields, [this](std::string_view name) { return feeds_.Find(name); });
   retained_.Import(fields);
   if (!fields.more()) return;
-  request_ = std::make_unique<Request>(
-      Request{fields.Enum(PacketType::kUnsuback), fields.As<uint16_t>(),
-              fields.Flag() ? Request::Step::kReading : Request::Step::kSaving});
-  while (fields.more()) {
-    handover::Reader one = fields.Group();
+  request_ = std::make_unique<Request>(Request{fields.Enum(PacketType::kUnsuback)});
+  const auto packet_id = fields.As<uint16_t>();
+  if (fields.Flag()) request_->step = Request::Step::kReading;
+  ImportItems(packet_id, fields);
+  handover::Reader others = in.Group();
+  request_->joined = others.Text();
+  while (others.more()) {
+    handover::Reader one = others.Group();
+    ImportItems(one.As<uint16_t>(), one);
+  }
+}
+
+void MqttSubscriber::ImportItems(uint16_t packet_id, handover::Reader& in) {
+  request_->answers.push_back({packet_id, 0});
+  for (; in.more(); ++request_->answers.back().items) {
+    handover::Reader one = in.Group();
     Item item = {.key = std::string(one.Text()),
                  .reason = one.Enum(Reason::kMaximumConnectTime),
                  .wants_retained = one.Flag()};

@@ -22,21 +22,32 @@ namespace martlet::session {
 ///
 /// The last step has a short deadline, so that a clean session needs no JetStream for QoS 0.
 ///
+/// The first two wait for the disk. So packets of one type that arrive in a row form one request,
+/// as long as they name different filters.
+///
 /// Thread: its shard's.
+/// Bound:  kQueuedBytesMax and one more packet wait.
 class MqttSubscriber final : private SessionFeeds::Host {
  public:
   MqttSubscriber(MqttClient& client, MqttSender& sender);
 
   /// Subscribes to the filters of a resumed session that the user may have.
   void Restore();
-  /// `type` is kSubscribe or kUnsubscribe. REQUIRES: !is_busy().
-  void OnRequest(mqtt::PacketType type, const mqtt::Subscribe& request);
+  /// A SUBSCRIBE or UNSUBSCRIBE that has been decoded without a fault.
+  void Queue(const mqtt::Packet& packet) { queued_.append(packet.bytes); }
+  /// Whether a packet that begins with this byte may be read before the queued ones take effect.
+  bool MayReadAhead(uint8_t first_byte) const;
+  /// Takes packets from the queue. REQUIRES: !is_busy(), and there are some.
+  void BeginRequest();
   /// The record is stored as it is, or else could not be.
   void OnSaved(mqtt::Reason reason);
   /// After the user's permissions have changed.
   void DropForbidden();
 
   bool is_busy() const { return request_ != nullptr; }
+  std::string_view queued() const { return queued_; }
+  /// The packets of the present request behind its first.
+  std::string_view joined() const { return is_busy() ? request_->joined : std::string_view(); }
   /// Whether it has, or had, a filter with that option.
   bool has_no_local() const { return has_no_local_; }
 
@@ -46,17 +57,24 @@ class MqttSubscriber final : private SessionFeeds::Host {
   void OnTakenOver();
 
  private:
+  static constexpr size_t kQueuedBytesMax = size_t{16} << 10;
+
   struct Item {
     std::string key;
     mqtt::Reason reason = mqtt::Reason::kSuccess;  // the granted QoS
     std::optional<mqtt::FilterOptions> before = {};
     bool wants_retained = false;
   };
+  struct Answer {
+    uint16_t packet_id;
+    size_t items;
+  };
   struct Request {
     enum class Step : uint8_t { kSaving, kCreating, kReading };
     mqtt::PacketType answer;
-    uint16_t packet_id;
     Step step = Step::kSaving;
+    std::vector<Answer> answers = {};  // one for each packet
+    std::string joined = {};
     std::vector<Item> items = {};
     size_t ready = 0;           // so many of the first items wait for no consumer
     bool has_measured = false;  // the size of the record
@@ -66,6 +84,8 @@ class MqttSubscriber final : private SessionFeeds::Host {
   bool MaySubscribe(std::string_view key) const;
   mqtt::Reason Admit(const std::string& key, uint8_t qos);
   bool FitsInRecord(std::string_view key, uint8_t qos);
+  bool TakeQueued();
+  bool AddItems(const mqtt::Subscribe& packet);
   bool Subscribe(const mqtt::Subscribe::Entry& entry, Item& item);
   bool SetFilter(const std::string& key, std::optional<mqtt::FilterOptions> options);
   void Listen(const std::string& key, const mqtt::FilterOptions& options, bool listens);
@@ -75,6 +95,8 @@ class MqttSubscriber final : private SessionFeeds::Host {
   void Revert(Item& item, mqtt::Reason reason);
   void Continue();
   void Finish();
+  void ExportItems(size_t first, size_t count, handover::Writer& out) const;
+  void ImportItems(uint16_t packet_id, handover::Reader& in);
 
   void OnFeedsProgress() override { Continue(); }
   void OnFeedFailed(const std::string& key, const mqtt::ApiReply& reply) override;
@@ -84,6 +106,7 @@ class MqttSubscriber final : private SessionFeeds::Host {
   MqttSender& sender_;
   SessionFeeds feeds_;
   RetainedReader retained_;
+  std::string queued_;
   std::unique_ptr<Request> request_;
   bool has_no_local_ = false;
   size_t record_bytes_ = 0;  // an upper bound; 0: it is not known

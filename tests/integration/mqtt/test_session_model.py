@@ -12,7 +12,8 @@ import pytest
 from account_user import accounts
 from harness import wait_for
 from mqtt_stage import PERSISTENT
-from mqtt_wire import Device
+from mqtt_wire import SUBACK, UNSUBACK, Device
+from pipelining import packets_of
 from replicated import Cluster
 from replicated import accounts as cluster_accounts
 from session_model import CheckedDevice, Model
@@ -53,6 +54,19 @@ class Walk:
         print(" ", filters)
         assert self.own.subscribe_all(filters) == [qos for _, qos in filters]
         self.model.filters.update(filters)
+
+    def pipeline(self) -> None:
+        """Several packets in one write."""
+        filters = [(self.dice.choice(TOPICS), self.dice.choice([0, 1, 2, None])) for _ in range(4)]
+        print(" ", filters)
+        self.own.send(b"".join(packets_of(filters, self.own.version)))
+        for topic, qos in filters:
+            if qos is None:
+                self.own.expect(UNSUBACK)
+                self.model.on_unsubscribed(topic)
+            else:
+                assert self.own.expect(SUBACK)[-1] == qos
+                self.model.filters[topic] = qos
 
     def unsubscribe(self) -> None:
         topic = self.dice.choice(TOPICS)
@@ -120,7 +134,7 @@ class Walk:
         try:
             for more in ([], [*[self.take_over, self.break_off] * 4, *faults]):
                 self.model.is_exact = not more
-                steps = [*orderly * 4, self.catch_up, *more]
+                steps = [*orderly * 4, *[self.pipeline] * 3, self.catch_up, *more]
                 self.dice.shuffle(steps)
                 for step in [*steps, self.catch_up]:
                     print(step.__name__)
