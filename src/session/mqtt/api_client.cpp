@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "mqtt/write_order.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -53,16 +54,38 @@ void ApiClient::SendWaiting() {
   }
 }
 
+ApiClient::Call* ApiClient::Find(uint64_t number) const {
+  const auto found = in_flight_.find(number);
+  return found == in_flight_.end() ? nullptr : found->second;
+}
+
+std::string ApiClient::ReplySubjectOf(const Call& call) const {
+  const ApiRequest& request = call.request_;
+  std::string reply = account_.reply_prefix() +
+                      (request.announces.empty() ? "R." : "SP." + request.announces + ".");
+  if (request.order == nullptr) return reply + std::to_string(call.number_);
+  reply.append("W.").append(std::to_string(request.order->first));
+  const mqtt::WriteTag tag = {
+      .number = call.number_,
+      .distance = in_flight_.contains(call.previous_) ? call.number_ - call.previous_ : 0};
+  tag.AppendTo(reply);
+  return reply;
+}
+
 void ApiClient::Transmit(Call& call) {
   constexpr uint64_t kFirstTimeoutMs = 1000;
   if (call.number_ == 0) {
     call.number_ = account_.service().NextNumber();
     in_flight_.emplace(call.number_, &call);
+    if (ApiOrder* const order = call.request_.order) {
+      if (order->first == 0) order->first = call.number_;
+      call.previous_ = std::exchange(order->last, call.number_);
+      if (Call* const previous = Find(call.previous_)) previous->next_ = call.number_;
+    }
   }
+  call.is_early_ = false;
   const ApiRequest& request = call.request_;
-  const std::string reply = account_.reply_prefix() +
-                            (request.announces.empty() ? "R." : "SP." + request.announces + ".") +
-                            std::to_string(call.number_);
+  const std::string reply = ReplySubjectOf(call);
   if (!account_.bus().PublishOnce(account_.id(), request.subject, reply, request.headers,
                                   request.body)) {
     return BackOff(call);
@@ -71,10 +94,17 @@ void ApiClient::Transmit(Call& call) {
                      mqtt_limits::ApiTimeoutMs(*account_.context().options)));
 }
 
+// With those behind it that were refused for its lack.
+void ApiClient::Repeat(Call& call) {
+  Transmit(call);
+  for (Call* next = Find(call.next_); next != nullptr && next->is_early_; next = Find(next->next_))
+    Transmit(*next);
+}
+
 void ApiClient::BackOff(Call& call) {
   constexpr unsigned kLongest = 6;  // 640 ms
   Arm(call, uint64_t{10} << std::min(call.refusals_++, kLongest));
-  if (call.request_.kind != ApiRequest::Kind::kSetup && call.request_.repairs)
+  if (call.request_.kind != ApiRequest::Kind::kSetup && call.request_.repairs && !call.is_early_)
     account_.streams().Recheck();
 }
 
@@ -99,17 +129,20 @@ void ApiClient::OnTimer(Call& call) {
                          .description = "JetStream has not answered in time",
                          .is_temporary = true});
   }
-  call.number_ != 0 ? Transmit(call) : Begin(call);
+  call.number_ != 0 ? Repeat(call) : Begin(call);
 }
 
 void ApiClient::OnReply(uint64_t number, const BusMessage& message) {
-  const auto found = in_flight_.find(number);
-  if (found == in_flight_.end()) return;
-  Call& call = *found->second;
+  if (number == 0)
+    number = mqtt::WriteTag::Parse(message.subject).value_or(mqtt::WriteTag()).number;
+  Call* const found = Find(number);
+  if (found == nullptr) return;
+  Call& call = *found;
   const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
   if (account_.IsOfOtherDomain(reply)) return;
   const ApiRequest::Kind kind = call.request_.kind;
-  if (reply.is_temporary ||
+  call.is_early_ = reply.description == mqtt::kWriteOutOfOrder;
+  if (reply.is_temporary || call.is_early_ ||
       (reply.error == mqtt::ApiError::kStreamNotFound && kind != ApiRequest::Kind::kSetup)) {
     return BackOff(call);
   }
@@ -122,8 +155,10 @@ void ApiClient::OnReply(uint64_t number, const BusMessage& message) {
 
 void ApiClient::Finish(Call& call, const mqtt::ApiReply& reply) {
   const Done done = std::move(call.done_);
+  // After a failure, the owner first withdraws the later ones. The destructor arms the timer.
+  const bool breaks_order = call.request_.order != nullptr && reply.is_temporary;
   call.owner_.reset();
-  SendWaiting();
+  if (!breaks_order) SendWaiting();
   done(reply);
 }
 

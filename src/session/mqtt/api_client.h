@@ -17,6 +17,12 @@ namespace martlet::session {
 
 class MqttAccount;
 
+/// Publishes that their stream must store in the order in which they are sent (mqtt/write_order.h).
+struct ApiOrder {
+  uint64_t first = 0;  // the numbers of calls
+  uint64_t last = 0;
+};
+
 struct ApiRequest {
   enum class Kind : uint8_t {
     kPlain,
@@ -34,6 +40,8 @@ struct ApiRequest {
   bool repairs = true;
   /// The hash of a client id: other servers see the answer, and close their client with that id.
   std::string announces = {};
+  /// Outlives the request.
+  ApiOrder* order = nullptr;
 };
 
 /// Sends a request again until it has an answer or its deadline has passed, so each must be safe to
@@ -61,7 +69,9 @@ class ApiClient {
     Pending& owner_;
     ApiRequest request_;
     Done done_;
-    uint64_t number_ = 0;  // 0: it has not been sent
+    uint64_t number_ = 0;               // 0: it has not been sent
+    uint64_t previous_ = 0, next_ = 0;  // in its order
+    bool is_early_ = false;             // the stream lacks the previous one
     uint64_t deadline_ms_ = 0;
     unsigned timeouts_ = 0;
     unsigned refusals_ = 0;
@@ -79,7 +89,10 @@ class ApiClient {
   static constexpr size_t kInFlightMax = 256;
 
   void Begin(Call& call);
+  Call* Find(uint64_t number) const;
+  std::string ReplySubjectOf(const Call& call) const;
   void Transmit(Call& call);
+  void Repeat(Call& call);
   void BackOff(Call& call);
   void Arm(Call& call, uint64_t delay_ms);
   void OnTimer(Call& call);

@@ -128,7 +128,9 @@ class MqttSender {
   bool Write(const Offer& offer, uint8_t qos, uint16_t packet_id, bool is_stored = true);
   void Enqueue(const Offer& offer);
   std::list<Waiting>::iterator Dequeue(std::list<Waiting>::iterator waiting);
-  void StoreRelease(uint16_t packet_id, uint64_t delay_ms = 0);
+  void StoreRelease(uint16_t packet_id);
+  void PostponeReleases();
+  void RetryReleases();
   void SendStoredReleases();
   void SendRelease(uint16_t packet_id, InFlight& message);
   void Erase(uint16_t packet_id);
@@ -139,6 +141,7 @@ class MqttSender {
   absl::flat_hash_map<uint16_t, InFlight> in_flight_;
   absl::flat_hash_map<Key, uint16_t> packet_ids_;  // 0: it waits
   std::list<Waiting> waiting_;
+  ApiOrder release_order_;  // in which the next connection sends their PUBRELs
   std::map<uint16_t, ApiClient::Pending> release_calls_;
   std::vector<uint16_t> storing_;    // in the order of their PUBRECs
   std::vector<uint16_t> completed_;  // whose releases cannot be deleted yet
@@ -152,6 +155,7 @@ class MqttSender {
   std::function<void()> on_room_;
   std::unique_ptr<IdReservations> reservations_;  // few sessions need them
   base::Timer repeats_timer_ = base::Timer::Bind<&MqttSender::OnRepeated>(this);
+  base::Timer retry_timer_ = base::Timer::Bind<&MqttSender::RetryReleases>(this);
   base::Timer stall_timer_ = base::Timer::Bind<&MqttSender::OnStalled>(this);
   base::Timer timer_ = base::Timer::Bind<&MqttSender::OnTimer>(this);
 };

@@ -50,7 +50,9 @@ void MqttSender::OnStalled() {
   Flush();
 }
 
-void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
+void MqttSender::StoreRelease(uint16_t packet_id) {
+  ApiClient::Pending& call = release_calls_[packet_id];
+  if (retry_timer_.armed()) return;
   const InFlight& message = in_flight_.find(packet_id)->second;
   std::string headers = std::string(mqtt::kHeadersBegin) + "\r\n";
   mqtt::AddHeader("Nmqtt-PubRel", std::to_string(packet_id), headers);
@@ -60,7 +62,7 @@ void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
                     headers);
   }
   const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
-    if (reply.is_temporary) return StoreRelease(packet_id, mqtt_limits::kRetryMs);
+    if (reply.is_temporary) return PostponeReleases();
     InFlight& stored = in_flight_.find(packet_id)->second;
     // Only acks can empty a full store, so the exchange goes on without a release.
     if (!reply.ok()) {
@@ -73,11 +75,25 @@ void MqttSender::StoreRelease(uint16_t packet_id, uint64_t delay_ms) {
     release_calls_.erase(packet_id);
     SendStoredReleases();
   };
-  mqtt_.session().account().api().Send(release_calls_[packet_id],
+  mqtt_.session().account().api().Send(call,
                                        {.subject = std::string(mqtt::kReleasePrefix) + mqtt_.hash(),
                                         .headers = std::move(headers),
-                                        .delay_ms = delay_ms},
+                                        .order = &release_order_},
                                        on_reply);
+}
+
+// All begin again together, or later ones would pass the one that has failed.
+void MqttSender::PostponeReleases() {
+  for (const uint16_t packet_id : storing_) {
+    if (release_calls_.contains(packet_id)) release_calls_[packet_id].reset();
+  }
+  mqtt_.session().account().context().timers.Arm(retry_timer_, mqtt_limits::kRetryMs);
+}
+
+void MqttSender::RetryReleases() {
+  for (const uint16_t packet_id : storing_) {
+    if (release_calls_.contains(packet_id)) StoreRelease(packet_id);
+  }
 }
 
 // Many clients pass a message on at its PUBREL, so none may pass one whose release is sent again.
