@@ -58,7 +58,11 @@ void FilterChange::OnLiveCopy(const BusMessage& message) {
     return;
   }
   is_quiet_ = is_drained_ = false;
-  if (forwarding_ == Forwarding::kNo || forwarded_.size() >= kHashesMax) return;
+  if (forwarding_ == Forwarding::kNo || forwarded_.size() >= kHashesMax) {
+    // Its stored copy must not be taken for that of an equal message from before the consumer.
+    if (!forwarded_.empty()) forwarded_.erase(HashOfCopy(message.subject, message.body));
+    return;
+  }
   ++forwarded_[HashOfCopy(message.subject, message.body)];
   feeds_.sender().SendLiveCopy({.feed = &feed_,
                                 .options = feed_.options(),
@@ -75,8 +79,7 @@ bool FilterChange::OnConsumerFound() {
   if (std::exchange(forwarding_, Forwarding::kUntilConfirmed) == Forwarding::kUntilCreated)
     return true;
   forwarding_ = Forwarding::kNo;
-  Listen(false);
-  if (!forwarded_.empty()) feeds_.AskLastSequence(feed_, kStoreMs);
+  forwarded_.empty() ? Listen(false) : feeds_.AskLastSequence(feed_, kStoreMs);
   return false;
 }
 
