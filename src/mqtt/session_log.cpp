@@ -40,6 +40,13 @@ std::string RecordMessage(SessionRecord& record, size_t bytes_max) {
   SessionRecord stored = record.is_split ? WithOnlySharedFilters(record) : record;
   stored.obsolete = record.obsolete;
   stored.sent = record.sent;
+  if (record.is_split) {
+    for (const auto& [key, consumer] : record.consumers)
+      stored.logged_consumers.push_back(consumer.name);
+    // With room for base64.
+    if (std::string full = Encode(stored); full.size() <= bytes_max / 3 * 2) return full;
+    stored.logged_consumers.clear();
+  }
   std::string text = Encode(stored);
   if (text.size() <= bytes_max) return text;
   stored.sent.reset();
@@ -124,13 +131,30 @@ void SessionLog::Resume(const SessionRecord& record, size_t log_bytes) {
   bytes_left_ = bytes_max - std::min(bytes_max, log_bytes);
 }
 
+bool SessionLog::CatchUp() {
+  allowance_bytes_ = kAllowanceBytes;
+  if (!is_record_behind_) return false;
+  head_.clear();
+  return true;
+}
+
+bool SessionLog::AffordsSnapshot(size_t changed_bytes) {
+  constexpr size_t kAmplificationMax = 8;
+  if (snapshot_bytes_ <= kAmplificationMax * changed_bytes) return true;
+  if (snapshot_bytes_ > allowance_bytes_) return false;
+  allowance_bytes_ -= snapshot_bytes_;
+  return true;
+}
+
 SessionLog::Plan SessionLog::Save(SessionRecord& record, size_t bytes_max,
                                   std::string_view new_log) {
   const bool may_append = bytes_left_ > 0 && !record.log.empty() && !new_log.empty();
   Plan plan;
   if (may_append) AppendChanged(record, bytes_max, plan);
   bytes_left_ -= std::min(bytes_left_, BytesOf(plan));
-  if (plan.writes.empty() || HeadOf(record) != head_) {
+  is_record_behind_ = !plan.writes.empty() && HeadOf(record) == head_ &&
+                      (record.is_split || !AffordsSnapshot(BytesOf(plan)));
+  if (!is_record_behind_) {
     if (may_append && record.is_split && record.EstimatedBytes() > bytes_max) {
       plan.writes.push_back({{}, RecordMessage(record, bytes_max)});
     } else {
@@ -165,7 +189,7 @@ SessionLog::Plan SessionLog::Snapshot(SessionRecord& record, size_t bytes_max,
     text = RecordMessage(record, bytes_max);
   }
   plan.writes.push_back({{}, std::move(text)});
-  bytes_left_ = BytesOf(plan);
+  bytes_left_ = snapshot_bytes_ = BytesOf(plan);
   return plan;
 }
 

@@ -21,6 +21,9 @@ bool ApplyLogEntry(std::string_view json, uint64_t number, SessionRecord& record
 /// A small session is always one message. A larger one appends its changes to a log until the next
 /// snapshot. If it exceeds one message, it is split: the snapshot begins the new log with all
 /// filters, and the record keeps only the shared ones, which sweepers need.
+///
+/// Release 0.2.0 and nats-server read only the record. So a session that fits into it uses its log
+/// only for small changes in quick succession, once they have spent an allowance.
 class SessionLog {
  public:
   struct Write {
@@ -38,12 +41,21 @@ class SessionLog {
   /// Goes on with a log of `log_bytes` that has been read.
   void Resume(const SessionRecord& record, size_t log_bytes);
   void RequireSnapshot() { bytes_left_ = 0; }
+  /// To be called a while after a save. Renews the allowance, and returns whether the record needs
+  /// a save to catch up with its log.
+  bool CatchUp();
 
  private:
+  static constexpr size_t kAllowanceBytes = size_t{1} << 20;
+
+  bool AffordsSnapshot(size_t changed_bytes);
   Plan Snapshot(SessionRecord& record, size_t bytes_max, std::string_view new_log);
 
   std::string head_;       // what no entry can change, as it was last saved
   size_t bytes_left_ = 0;  // for entries, until a snapshot is worth its cost
+  size_t snapshot_bytes_ = 0;
+  size_t allowance_bytes_ = kAllowanceBytes;
+  bool is_record_behind_ = false;
 };
 
 }  // namespace martlet::mqtt

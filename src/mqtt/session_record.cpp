@@ -14,6 +14,7 @@ namespace {
 // The name of the log is stored as an obsolete consumer. Release 0.2.0 keeps that when it only
 // sweeps the record, and drops it when it serves the session, after which the log is out of date.
 constexpr std::string_view kLogMarker = "$log_";
+constexpr int64_t kRecordTimeMax = INT64_MAX / 4;
 
 std::string ToBase64(std::string_view bytes) {
   return absl::Base64Escape({bytes.data(), bytes.size()});
@@ -70,21 +71,46 @@ void WriteConsumerStates(const SessionRecord& record, json::Writer& json) {
   json.EndObject();
 }
 
+// Release 0.2.0 cannot read the filters of a split session, so it is shown a clean one that is
+// never due. Its sweepers leave that alone. If the client comes to it, it deletes the consumers and
+// says that no session is present.
+void WriteSplitLifetime(const SessionRecord& record, json::Writer& json) {
+  json.Member("disconnected", kRecordTimeMax);
+  json.Member("expiry", 0);
+  std::vector<std::string> names = record.obsolete;
+  names.insert(names.end(), record.logged_consumers.begin(), record.logged_consumers.end());
+  json.OptionalList("obsolete", names);
+  json.Key("actual");
+  json.BeginObject();
+  json.Member("disconnected", record.disconnected_ms);
+  json.Member("expiry", record.expiry_s);
+  json.Member("obsolete", record.obsolete.size());
+  json.OptionalMember("log", record.log);
+  json.EndObject();
+}
+
 void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json) {
   json.Key("martlet");
   json.BeginObject();
   json.OptionalMember("connection", record.connection);
   json.OptionalMember("connected", record.connected_ms);
-  json.OptionalMember("disconnected", record.disconnected_ms);
-  json.Member("expiry", record.expiry_s);
+  const bool lacks_filters = record.is_split && !whole;
+  if (!lacks_filters) {
+    json.OptionalMember("disconnected", record.disconnected_ms);
+    json.Member("expiry", record.expiry_s);
+  }
   json.Member("holds", record.may_hold_messages);
   json.OptionalMember("swept", record.is_swept);
   json.OptionalMember("ended", record.has_ended);
-  std::vector<std::string> obsolete = record.obsolete;
-  if (!record.log.empty()) obsolete.push_back(std::string(kLogMarker) + record.log);
-  json.OptionalList("obsolete", obsolete);
+  if (lacks_filters) {
+    WriteSplitLifetime(record, json);
+  } else {
+    std::vector<std::string> obsolete = record.obsolete;
+    if (!record.log.empty()) obsolete.push_back(std::string(kLogMarker) + record.log);
+    json.OptionalList("obsolete", obsolete);
+    json.OptionalMember("split", record.is_split);
+  }
   json.OptionalMember("entries", record.log_entries);
-  json.OptionalMember("split", record.is_split);
   WriteConsumerStates(record, json);
   json.OptionalList("left", record.left_shared);
   if (record.will) {
@@ -184,11 +210,26 @@ void ReadConsumerState(const json::Value& object, StoredConsumer& consumer) {
   });
 }
 
+// It follows the members that it corrects.
+void ReadSplitLifetime(const json::Value& object, SessionRecord& record) {
+  record.is_split = true;
+  ForEachMember(object, [&](std::string_view name, const json::Value& value) {
+    if (name == "disconnected") record.disconnected_ms = Clamped<int64_t>(value, kRecordTimeMax);
+    if (name == "expiry") record.expiry_s = Clamped<uint32_t>(value, kNever);
+    if (name == "log" && IsConsumerName(std::string(kLogMarker).append(value.text)))
+      record.log = value.text;
+    if (name != "obsolete") return;
+    std::vector<std::string>& names = record.obsolete;
+    const auto in_use = names.begin() + Clamped<ptrdiff_t>(value, std::ssize(names));
+    record.logged_consumers.assign(in_use, names.end());
+    names.erase(in_use, names.end());
+  });
+}
+
 void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecord& record) {
-  constexpr int64_t kTimeMax = INT64_MAX / 4;
   if (name == "connection") record.connection = value.text;
-  if (name == "connected") record.connected_ms = Clamped<int64_t>(value, kTimeMax);
-  if (name == "disconnected") record.disconnected_ms = Clamped<int64_t>(value, kTimeMax);
+  if (name == "connected") record.connected_ms = Clamped<int64_t>(value, kRecordTimeMax);
+  if (name == "disconnected") record.disconnected_ms = Clamped<int64_t>(value, kRecordTimeMax);
   if (name == "expiry") record.expiry_s = Clamped<uint32_t>(value, kNever);
   if (name == "holds") record.may_hold_messages = value.boolean;
   if (name == "swept") record.is_swept = value.boolean;
@@ -211,6 +252,7 @@ void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecor
   }
   if (name == "entries") record.log_entries = Clamped<uint64_t>(value, INT32_MAX);
   if (name == "split") record.is_split = value.boolean;
+  if (name == "actual") ReadSplitLifetime(value, record);
   if (name == "sent") {
     record.sent.emplace();
     ForEachMember(value, [&](std::string_view consumer, const json::Value& sequence) {
@@ -277,7 +319,7 @@ std::string Encode(const SessionRecord& record, bool whole) {
   json.BeginObject();
   json.OptionalMember("origin", record.origin);
   json.Member("id", record.client_id);
-  json.OptionalMember("clean", record.expiry_s == 0 || record.has_ended);
+  json.OptionalMember("clean", record.expiry_s == 0 || record.has_ended || record.is_split);
   json.Key("subs");
   json.BeginObject();
   for (const auto& [key, options] : record.filters) {

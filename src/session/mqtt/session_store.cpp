@@ -129,11 +129,8 @@ void SessionStore::DropPlan() {
   log_.RequireSnapshot();
 }
 
-// Release 0.2.0 and nats-server read only the record.
 void SessionStore::OnSnapshotDue() {
-  if (record_.is_split || record_.log_entries == 0) return;
-  log_.RequireSnapshot();
-  Save();
+  if (log_.CatchUp()) Save();
 }
 
 void SessionStore::OnLoaded(const mqtt::ApiReply& reply) {
@@ -246,10 +243,9 @@ void SessionStore::OnWritten(const mqtt::ApiReply& reply) {
   if (++next_write_ < plan_.writes.size()) return Continue();
   const mqtt::SessionLog::Plan plan = std::exchange(plan_, {});
   deletable_ = obsolete_written_;
-  if (!plan.writes.back().suffix.empty()) {
-    if (!snapshot_timer_.armed()) account_.context().timers.Arm(snapshot_timer_, kSnapshotMs);
-    return Continue();
-  }
+  if (!record_.log.empty() && !snapshot_timer_.armed())
+    account_.context().timers.Arm(snapshot_timer_, kSnapshotMs);
+  if (!plan.writes.back().suffix.empty()) return Continue();
   sequence_ = reply.sequence;
   is_claimed_ = true;
   if (plan.is_snapshot && std::exchange(has_log_entries_, record_.is_split)) {

@@ -10,7 +10,8 @@ import pytest
 from account_user import User
 from harness import wait_for
 from mqtt_stage import PERSISTENT, state, wait_for_state
-from mqtt_wire import PUBACK, PUBCOMP, PUBREC, PUBREL, field, packet
+from mqtt_wire import PUBACK, PUBCOMP, PUBREC, PUBREL, field, packet, publish_packet
+from pipelining import Requests, check_upgrade_amid_requests, expect_answers, packets_of, swallowing
 from store_client import StoreClient
 
 
@@ -43,6 +44,50 @@ def test_a_filter_raised_from_qos_0_under_traffic_gets_each_message_once(broker:
             stop.set()
         got += iter(lambda: own.message().payload, b"end")
     assert got == [b"%d" % i for i in range(written.result())]
+
+
+def test_a_filter_raised_from_qos_0_skips_no_message_that_equals_a_forwarded_one(broker: Any, device: Any) -> None:
+    one = broker()
+    own, writer = device(one, "d", clean=False), device(one, "w")
+    own.subscribe("t", 0)
+    with swallowing(one, "sess") as swallowed:
+        own.send(*packets_of([("t", 1)]))
+        swallowed.next()
+        writer.publish("t", b"on", 1)
+    while not own.messages or own.messages[-1].qos == 0:  # until the consumer has taken over
+        writer.publish("t", b"off %d" % writer.last_id, 1)
+        own.step()
+    for payload in (b"on", b"end"):
+        writer.publish("t", payload, 1)
+    while own.messages[-1].payload != b"end":
+        own.step()
+    assert own.messages[-2].payload == b"on"
+
+
+def test_pipelined_requests_share_their_saves_and_reads(broker: Any, device: Any) -> None:
+    one = broker("consumer_memory_storage: true")
+    own = device(one, "d", clean=False)
+    reads = User(one).subscribe("$JS.API.DIRECT.GET.$MQTT_rmsgs")
+    requests: Requests = [(f"t/{i}", qos) for qos in (1, None) for i in range(400)]
+    own.send(packet(PUBACK << 4, b"\xff\xff").join(packets_of(requests[:-1])))
+    expect_answers(own, requests[:-1])
+    assert state(one, "sess")["last_seq"] < 40
+    assert 0 < len(reads.received()) < 40
+    wait_for_state(one, "msgs", consumer_count=1)
+
+
+def test_pipelined_requests_take_effect_in_order(broker: Any, device: Any) -> None:
+    own = device(broker(), "d", clean=False)
+    own.send(b"".join(packets_of([("a", 1), ("#/bad", 1), ("b", 1), ("a", None), ("b", None), ("b", 0)]))
+             + publish_packet("a") + publish_packet("b") + packets_of([("a", 0)])[0])
+    expect_answers(own, [("a", 1), ("#/bad", 0x80), ("b", 1), ("a", None), ("b", None), ("b", 0)])
+    expect_answers(own, [("a", 0)])
+    assert [message.topic for message in own.received()] == ["b"]
+
+
+def test_pipelined_requests_outlast_an_upgrade(broker: Any, device: Any) -> None:
+    one = broker()
+    check_upgrade_amid_requests(one, device(one, "d", clean=False))
 
 
 def test_the_window_of_qos_2_does_not_depend_on_other_traffic(broker: Any, device: Any) -> None:
@@ -89,23 +134,26 @@ def test_more_filters_with_qos_2_than_ranges_keep_their_ids(broker: Any, device:
     assert ids(device(one, "d", **PERSISTENT[5])) == sent
 
 
-def test_a_subscribe_writes_only_its_change_and_the_record_catches_up(broker: Any, device: Any) -> None:
+def test_a_series_of_subscribes_writes_only_changes_and_the_record_catches_up(broker: Any, device: Any) -> None:
     one = broker()
     own = device(one, "d", clean=False)
-    own.subscribe_all([(f"t/{i}", 1) for i in range(100)])
+    own.subscribe_all([(f"t/{i}", 1) for i in range(100)] + [(f"{i}/" + "x" * 2000, 0) for i in range(150)])
+    own.subscribe("t/100", 1)
+    assert "t.100" in last_record(one)[1]["cons"]
     writes = User(one).subscribe("$MQTT.sess.*.>")
-    for i in range(100, 120):
+    for i in range(101, 130):
         own.subscribe(f"t/{i}", 1)
     assert all(len(writes.next().body) < 1000 for _ in range(15))
     own.unsubscribe("t/0")
     one.kill()
     one.start()
     own = device(one, "d", clean=False)
-    own.subscribe("last", 1)
+    for i in range(130, 140):
+        own.subscribe(f"t/{i}", 1)
     # Release 0.2.0 and nats-server read only this.
-    wait_for(lambda: set(last_record(one)[1]["cons"]) == {"last", *(f"t.{i}" for i in range(1, 120))}, "a snapshot")
+    wait_for(lambda: set(last_record(one)[1]["cons"]) == {f"t.{i}" for i in range(1, 140)}, "a snapshot")
     wait_for_state(one, "sess", messages=1)
-    wait_for_state(one, "msgs", consumer_count=120)
+    wait_for_state(one, "msgs", consumer_count=139)
 
 
 @pytest.mark.parametrize("end", ["starts anew", "expires"])
@@ -144,7 +192,7 @@ def test_5000_filters(broker: Any, device: Any) -> None:
     own = device(one, "d", clean=False)
     own.publish("home/sensor_999/state", qos=1)
     assert own.message().topic == "home/sensor_999/state"
-    assert state(one, "sess")["last_seq"] <= saves + 2
+    assert state(one, "sess")["last_seq"] <= saves + 3  # the record catches up, is left and is claimed
 
 
 @pytest.mark.parametrize("stream", ["msgs", "out"])
@@ -173,25 +221,27 @@ def test_version_4_gets_an_overdue_pubrel_again(broker: Any, device: Any, clean:
     assert [own.expect_ack(PUBREL, packet_id) for _ in range(3)] == [0] * 3
 
 
-@pytest.mark.parametrize("upgrades", [False, True])
-def test_pubrels_keep_their_order_when_releases_are_lost(broker: Any, device: Any, upgrades: bool) -> None:
+@pytest.mark.parametrize("event", ["none", "upgrade", "reconnect"])
+def test_pubrels_keep_their_order_when_releases_are_lost(broker: Any, device: Any, event: str) -> None:
     one = broker()
     own, writer = device(one, "d", clean=False), device(one, "w")
     own.subscribe("t", 2)
     for _ in range(10):
         writer.publish("t", qos=2)
     ids = [own.message(ack=False).id for _ in range(10)]
-    swallowed = User(one).subscribe("$MQTT.out.>")
-    with StoreClient(one.port) as client:
-        settings = client.api("STREAM.INFO.$MQTT_out")["config"]
-        client.api("STREAM.UPDATE.$MQTT_out", **settings | {"subjects": ["elsewhere"]})
+    with swallowing(one, "out") as swallowed:
         for packet_id in ids[:-1]:
             own.send_ack(PUBREC, packet_id)
             swallowed.next()
-        assert not upgrades or one.upgrade().returncode == 0
-        client.api("STREAM.UPDATE.$MQTT_out", **settings)
+        assert event != "upgrade" or one.upgrade().returncode == 0
     own.send_ack(PUBREC, ids[-1])
-    assert [int.from_bytes(own.expect(PUBREL), "big") for _ in ids] == ids
+    if event == "reconnect":
+        own.disconnect()
+        own = device(one, "d", clean=False)
+    for packet_id in ids:
+        while (found := own.step())[0] != PUBREL:
+            own.send_ack(PUBREC, own.messages.pop().id)
+        assert int.from_bytes(found[1], "big") == packet_id
 
 
 def test_the_release_of_a_message_that_has_left_the_stream_is_deleted(broker: Any, device: Any) -> None:

@@ -40,10 +40,19 @@ class MqttSessionLog : public testing::Test {
     }
   }
 
+  void SpendAllowance() {
+    for (int i = 0; i < 100 && stream_.size() == 1; ++i) {
+      Toggle("more." + std::to_string(names_));
+      Save(1 << 20);
+    }
+    EXPECT_EQ(stream_.size(), 2U);
+  }
+
   SessionRecord Load() {
     SessionRecord loaded = DecodeSessionRecord(stream_.at("")).value();
     for (uint64_t i = 0; stream_.contains(LogEntrySuffix(loaded, i)); ++i)
       EXPECT_TRUE(ApplyLogEntry(stream_.at(LogEntrySuffix(loaded, i)), i, loaded));
+    loaded.logged_consumers.clear();
     return loaded;
   }
 
@@ -75,13 +84,39 @@ TEST_F(MqttSessionLog, SingleFiltersCostInProportionToTheirNumber) {
 TEST_F(MqttSessionLog, ASessionThatFitsIsOneMessageWhenItsClientHasLeft) {
   for (int i = 0; i < 300; ++i) Toggle(std::to_string(i));
   Save(1 << 20);
-  Toggle("more");
-  Save(1 << 20);
-  EXPECT_EQ(stream_.size(), 2U);
+  SpendAllowance();
   record_.disconnected_ms = 1;
   Save(1 << 20);
   EXPECT_EQ(stream_.size(), 1U);
   EXPECT_EQ(Load().filters, record_.filters);
+}
+
+TEST_F(MqttSessionLog, LargeAndOccasionalChangesGoToTheRecord) {
+  for (int i = 0; i < 300; ++i) Toggle(std::to_string(i));
+  Save(1 << 20);
+  SpendAllowance();
+  for (int i = 300; i < 400; ++i) Toggle(std::to_string(i));
+  Save(1 << 20);
+  EXPECT_EQ(stream_.size(), 1U);
+  EXPECT_FALSE(log_.CatchUp());
+  Toggle("later");
+  Save(1 << 20);
+  EXPECT_EQ(stream_.size(), 1U);
+}
+
+TEST_F(MqttSessionLog, AnEarlierReaderNeitherResumesNorSweepsASplitSession) {
+  for (int i = 0; i < 30; ++i) Toggle(std::to_string(i));
+  Toggle("$share.g.t");
+  record_.disconnected_ms = 1;
+  Save(3000);
+  // As a sweeper saves it again.
+  std::string text = Encode(DecodeSessionRecord(stream_.at("")).value());
+  text.replace(text.find("actual"), 1, "_");
+  SessionRecord seen = DecodeSessionRecord(text).value();
+  EXPECT_EQ(seen.expiry_s, 0U);
+  EXPECT_EQ(seen.ConsumerNames(), record_.ConsumerNames());
+  EXPECT_EQ(seen.SharedFilters(), record_.SharedFilters());
+  EXPECT_FALSE(Sweep(seen, int64_t{1} << 50, true, 60).saves);
 }
 
 TEST(MqttQosHistory, MessagesKeepTheirQos) {
