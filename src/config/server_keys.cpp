@@ -43,7 +43,6 @@ void ReadTraceKind(const Entry& entry, Config& config) {
   config.options.trace = *on;
 }
 
-// In the order of the reference's documents.
 // The pins are the last list in the text of a port. A reload applies them, but they stay in the
 // text, because an upgrade compares it with that of another release.
 std::string PortRefusal(const std::string& name, const std::string& before,
@@ -63,6 +62,7 @@ std::string MqttRefusal(const std::string& before, const std::string& after) {
   return PortRefusal("MQTT", before, after);
 }
 
+// In the order of the reference's documents.
 // clang-format off
 constexpr Key<Config> kServerKeys[] = {
     {{"listen"}, "host:port or port", "0.0.0.0:4222", kRestart, &ReadListenOption,
