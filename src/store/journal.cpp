@@ -66,6 +66,10 @@ bool RedoFile(Disk& disk, const std::string& path, const std::vector<Redo>& chan
     if (!intact && !file->Read(entry.offset, entry.bytes.size(), own)) return false;
     if (!intact && entry.Matches(own)) continue;
     if (!file->Write(entry.offset, entry.bytes)) return false;
+    // Zeros at the end of a file would count as never written, and the loss would not be reported.
+    if (!intact && entry.bytes.back() == '\0' &&
+        !file->Write(entry.offset + entry.bytes.size() - 1, "\xFF"))
+      return false;
   }
   return file->Sync();
 }

@@ -1,4 +1,4 @@
-// Commits of several blocks that end halfway.
+// Commits that end halfway.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -67,6 +67,28 @@ TEST_P(PartialCommit, KeepsAValueIfTheOldBlockFailsInTheBackground) {
 }
 TEST_P(PartialCommit, KeepsAValueIfTheNewBlockFailsInTheBackground) {
   CommitWithFailing("04.log", true);
+}
+
+TEST(KilledCommit, ZerosInTheJournalsOnlyCopyAreReportedAsALoss) {
+  SimulatedDisk disk(1);
+  Journal journal(disk, 1);
+  std::unique_ptr<MessageLog> log = kPlainLog.Open(disk, 8192);
+  log->UseJournal(journal);
+  for (const char* const body : {"first", "second"}) {
+    log->Append("a", "", body, 1);
+    ASSERT_TRUE(log->Apply(log->Stage() && journal.Commit()));
+  }
+  ASSERT_TRUE(journal.Seal());
+  disk.Crash([] { return false; });
+  ASSERT_TRUE(
+      disk.Open("journal/0", Disk::Mode::kExisting)->Write(kPageBytes, std::string(512, '\0')));
+  ASSERT_TRUE(Journal::Recover(disk));
+  LoadReport report;
+  log = kPlainLog.Open(disk, 8192, &report);
+  EXPECT_TRUE(log->Has(1));
+  ASSERT_FALSE(report.lost.empty());
+  EXPECT_EQ(report.lost.front(), 2U);
+  EXPECT_GT(log->Append("a", "", "third", 1), 2U);
 }
 
 TEST(KilledCommit, WhatTheNextStartShowsOutlivesAPowerCut) {
