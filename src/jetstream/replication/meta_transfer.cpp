@@ -11,10 +11,12 @@ void MetaTransfer::Begin(const raft::Group& group) {
   // Raft gives up after one election timeout.
   constexpr uint64_t kTimeoutTicks = 20;
   EngineContext& engine = cluster_.engine();
-  if (sent_) return;
+  // A second attempt needs a new note, because entries may have followed the first.
   note::MetaTransfer note = {group.id(), group.term(), group.last_index()};
   if (!engine.directory.meta_requests().Close(engine.timers.now(), note.performed)) return;
-  gives_up_at_ = engine.timers.now() + kTimeoutTicks * cluster_.TickMs();
+  // Requests have waited since the first attempt, and are forgotten if they wait twice as long.
+  const uint64_t ticks = sent_ ? kTimeoutTicks / 4 : kTimeoutTicks;
+  gives_up_at_ = std::max(gives_up_at_, engine.timers.now() + ticks * cluster_.TickMs());
   for (const ServerId server : cluster_.servers().Reachable()) {
     if (cluster_.servers().TakesTransfers(server)) cluster_.notes().Send(server, note);
   }

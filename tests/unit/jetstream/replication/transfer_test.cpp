@@ -268,15 +268,23 @@ void ForEachSeed(uint64_t usual, const std::function<std::string(Maintenance&, u
   }
 }
 
+std::string ChangeLeaderOften(Maintenance& cluster, uint64_t /*seed*/) {
+  for (int change = 0; change < 12; ++change) {
+    cluster.ChangeLeader();
+    cluster.world.Pass(cluster.world.random.Below(150));
+  }
+  cluster.traffic.Stop();
+  return cluster.traffic.CheckAll();
+}
+
 TEST(Transfer, NoClientNoticesAPlannedChangeOfLeader) {
-  ForEachSeed(Rounds(12U), [](Maintenance& cluster, uint64_t) {
-    for (int change = 0; change < 12; ++change) {
-      cluster.ChangeLeader();
-      cluster.world.Pass(cluster.world.random.Below(150));
-    }
-    cluster.traffic.Stop();
-    return cluster.traffic.CheckAll();
-  });
+  ForEachSeed(Rounds(12U), ChangeLeaderOften);
+}
+
+// The first successor restarts, which adds an entry, and the next attempt follows within 2 s.
+TEST(Transfer, NoClientNoticesASecondAttemptOfTheMetaLeader) {
+  Maintenance cluster(610000014);
+  EXPECT_EQ(ChangeLeaderOften(cluster, 0), "");
 }
 
 TEST(Transfer, PausesAStreamForAFewRoundTrips) {
@@ -319,6 +327,8 @@ TEST(Transfer, StoresNothingTwiceIfAServerFailsMeanwhile) {
     world.Pass(100);
     cluster.traffic.Stop();
     world.lost_frames_in_100 = 0;
+    // The last lost frames may have begun an election.
+    world.Await([&] { return world.LeaderOf("S") != nullptr; }, 3000);
     return world.StartAll() ? cluster.traffic.CheckSafety() : "no recovery: " + world.Complaint();
   });
 }
