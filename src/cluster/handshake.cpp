@@ -175,7 +175,8 @@ void Handshake::RenewLogins() {
       link.url.user = settings.user;
       link.url.password = PasswordToSend(settings);
     }
-    core_.SendTo(link, OwnConnect(settings, link.url));
+    // A nats-server checks it immediately, and has no alternate password.
+    if (link.info.martlet_checks != 0) core_.SendTo(link, OwnConnect(settings, link.url));
   }
 }
 

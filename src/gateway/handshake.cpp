@@ -154,7 +154,8 @@ void Handshake::RenewLogins() {
     if (link == nullptr) continue;
     login_.Choose(remote, *link);
     if (!link->up()) continue;  // its first CONNECT is yet to come
-    own_info_.SendConnect(*link);
+    // A nats-server checks it immediately, and has no alternate password.
+    if (link->is_martlet) own_info_.SendConnect(*link);
     link->user.clear();
     link->password.clear();
   }

@@ -72,6 +72,19 @@ def test_removing_the_alternate_password_closes_its_holders(server, link, kind):
     assert [admits(link, ports[0], word) for word in ("old", "", "secret")] == [False, False, True]
 
 
+@pytest.mark.parametrize("link", ["seed", "gateway"])
+def test_no_login_is_renewed_with_a_nats_server(server, reference_command, link):
+    ports = [free_port() for _ in range(2)]
+    other = server(command=reference_command, config=config(link, "password", 0, ports, 0))
+    own = server("-m", "-1", config=with_both(link, "password", 0, ports, 1))
+    wait_for(lambda: len(link_ids(own)) == (2 if link == "gateway" else 4), own.log)
+    wait_for_traffic([own, other])
+    before = link_ids(own)
+    reload(own, with_both(link, "password", 1, ports, 1))
+    wait_for_traffic([own, other])
+    assert link_ids(own) == before
+
+
 @pytest.mark.parametrize("text", [
     "authorization {user: u, password: a, alternate_password: b}",
     "cluster {listen: 127.0.0.1:-1, authorization {alternate_password: b}}",
