@@ -1,6 +1,7 @@
 #include "session/mqtt/copy_scope.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "auth/nkey.h"
 #include "delivery/leaf_peer.h"
@@ -8,6 +9,7 @@
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/mqtt/publication.h"
+#include "subject/cluster_scope.h"
 
 namespace martlet::session {
 namespace {
@@ -61,23 +63,50 @@ std::string SideOfLeaf(std::string_view name) {
 std::string SideOfServer(const MqttAccount& account) {
   const Options& options = *account.context().options;
   if (options.leafnodes.remotes.empty()) return account.service().server_hash();
-  return SideOfLeaf(options.cluster.port != 0 ? options.cluster.name : options.server_name);
+  const std::string& name = options.cluster.port != 0 ? options.cluster.name : options.server_name;
+  // Saves a SHA-256 for each copy.
+  thread_local std::string hashed_name;
+  thread_local std::string side;
+  if (side.empty() || hashed_name != name) {
+    hashed_name = name;
+    side = SideOfLeaf(name);
+  }
+  return side;
+}
+
+// nats-server and 0.2.0 close a leaf link that brings more than max_payload.
+bool OutgrowsLeafLinks(const MqttAccount& account, size_t bytes, size_t added) {
+  const ShardContext& context = account.context();
+  if (!HasLeafLinks(*context.options)) return false;
+  const auto outgrows = [&](int64_t limit) {
+    return std::cmp_less_equal(bytes, limit) && std::cmp_greater(bytes + added, limit);
+  };
+  const accounts::Version* const version = context.versions.Find(account.id());
+  return outgrows(context.options->max_payload_bytes) ||
+         (version != nullptr && outgrows(version->options().max_payload_bytes));
 }
 
 }  // namespace
 
 std::string_view WithCopyScope(MqttAccount& account, std::string_view stored_subject,
-                               std::string_view headers, std::string& buffer) {
+                               std::string_view headers, size_t body_bytes, std::string& buffer) {
   constexpr std::string_view kEndOfPrefix = "msgs.";
+  const Options& options = *account.context().options;
+  if (options.cluster.port == 0 && options.gateway.port == 0 && !HasLeafLinks(options))
+    return headers;
+  if (!subject::IsMqttCopy(stored_subject) || !headers.ends_with("\r\n")) return headers;
   const size_t at = stored_subject.find(kEndOfPrefix);
-  if (at == stored_subject.npos || !headers.ends_with("\r\n")) return headers;
   const CopyDenials denials =
       DenialsOfCopy(account, stored_subject.substr(at + kEndOfPrefix.size()));
-  if (!denials.exports && !denials.imports) return headers;
+  const bool is_denied = denials.exports || denials.imports;
+  // Also without a rule here: another side may have one, now or after a reload.
   const std::string side = SideOfServer(account);
+  const size_t added = kCopySideHeader.size() + side.size() + std::string_view(":\r\n").size();
+  if (!is_denied && OutgrowsLeafLinks(account, headers.size() + body_bytes, added)) return headers;
+  buffer.reserve(headers.size() + added);
   buffer = headers;
   // The same mapping or import on another side makes a copy that is of no use here.
-  if (!mqtt::LastHeader(headers, kCopyTrailHeader).empty()) {
+  if (is_denied && !mqtt::LastHeader(headers, kCopyTrailHeader).empty()) {
     const std::string id = IdOfCopy(mqtt::LastHeader(headers, "Nats-Msg-Id"), side, {});
     buffer = mqtt::ReplaceHeader(headers, "Nats-Msg-Id", id);
   }
@@ -101,9 +130,13 @@ bool IsConfinedCopy(std::string_view headers) {
 
 bool IsCopyInScope(MqttAccount& account, std::string_view subject, std::string_view headers,
                    bool is_retained) {
-  if (!IsConfinedCopy(headers) && !DenialsOfCopy(account, subject).imports) return true;
-  // It may have been retained before the rule was there.
-  return mqtt::LastHeader(headers, kCopySideHeader) == SideOfServer(account) ||
+  const bool is_confined = IsConfinedCopy(headers);
+  if (!is_confined && !DenialsOfCopy(account, subject).imports) return true;
+  const std::string_view side = mqtt::LastHeader(headers, kCopySideHeader);
+  // From an earlier release or a JetStream publish. It may be this side's own, and would be lost.
+  if (side.empty()) return !is_confined;
+  // Another server may have stored the will of a device that was here.
+  return side == SideOfServer(account) ||
          (is_retained &&
           mqtt::LastHeader(headers, "Nmqtt-ROrigin") == account.service().server_hash());
 }

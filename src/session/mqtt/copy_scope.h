@@ -19,7 +19,7 @@ inline bool HasLeafLinks(const Options& options) {
 
 /// The headers with which a copy is sent to `stored_subject`. They may lie in `buffer`.
 std::string_view WithCopyScope(MqttAccount& account, std::string_view stored_subject,
-                               std::string_view headers, std::string& buffer);
+                               std::string_view headers, size_t body_bytes, std::string& buffer);
 /// The headers of a copy that is only for the devices of that leaf cluster.
 std::string ConfineCopy(std::string_view headers, std::string_view leaf_cluster);
 /// Whether it is only for the devices on its publisher's side.

@@ -149,8 +149,9 @@ void StoreQueue::Transmit(Write& write) {
         host_ == nullptr || write.kind == Kind::kDelete ? nullptr : host_->publisher();
     std::string buffer;
     const std::string_view headers =
-        IsCopy(write) ? WithCopyScope(account, write.subject, write.headers, buffer)
-                      : std::string_view(write.headers);
+        IsCopy(write)
+            ? WithCopyScope(account, write.subject, write.headers, write.body.size(), buffer)
+            : std::string_view(write.headers);
     is_taken =
         account.bus().Send(write.account, write.subject, reply, headers, write.body, publisher) &&
         (!IsCopy(write) ||

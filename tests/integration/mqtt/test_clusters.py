@@ -242,6 +242,21 @@ def test_the_denials_of_routes_cover_stored_copies(cluster, device, rule):
     check_secret_stays(device, *three.members[:2], **APP)
 
 
+def test_a_newly_denied_import_keeps_the_waiting_messages_of_its_own_side(cluster, device):
+    near, far = cluster(route_keys="permissions { import { deny: t.unused } }\n").members[:2]
+    reader = device(near, "r", clean=False, **APP)
+    reader.subscribe("t/+", 2)
+    reader.disconnect()
+    for one, name in ((far, "foreign"), (near, "own")):
+        writer = device(one, name, **APP)
+        for qos in (1, 2):
+            assert writer.publish("t/secret", name.encode(), qos) == 0
+    with open(near.config_path, encoding="utf-8") as file:
+        near.reload(file.read().replace("t.unused", "t.secret"))
+    reader = device(near, "r", clean=False, **APP)
+    assert [reader.message()[1:3] for _ in range(2)] == [(b"own", 1), (b"own", 2)]
+
+
 def test_a_will_without_a_quorum_is_stored_when_that_is_back(cluster, device):
     three = cluster("js_api_timeout: 300ms")
     survivor = three.members[0]

@@ -1,4 +1,5 @@
 """Each way that a message can take, with each QoS, as a publish, a retained message and a will."""
+import base64
 import itertools
 import json
 import signal
@@ -210,6 +211,49 @@ def test_a_link_denies_a_topic_to_devices_that_share_a_stream(node, device, rule
     hub = node("hub", top.replace("password: p", "password: p}, {user: l, password: p" + rights, 1))
     leaf = node("leaf", top, hub, has_store=False, keys=f"{rule}: t.secret" if is_on_leaf else "", to="l")
     check_secret_stays(device, *((leaf, hub) if rule in ("deny_exports", "publish") else (hub, leaf)), **login("a"))
+
+
+def store_unmarked(one, user, subject, headers):
+    """As 0.2.0 stores a copy, and as a JetStream publish does."""
+    with User(one, user).subscribe("stored") as client:
+        client.publish(f"$MQTT.msgs.{subject}", b"x", "stored", headers=headers)
+        assert json.loads(client.next().body)["seq"]
+
+
+def test_a_denied_import_withholds_no_copy_of_unknown_origin(node, device):
+    top = with_streams({"A": ""})
+    leaf = node("leaf", top, node("hub", top), has_store=False, keys='deny_imports: "t.*", deny_exports: "t.*"')
+    reader = device(leaf, "r", clean=False, **login("a"))
+    reader.subscribe("t/+", 1)
+    reader.disconnect()
+    store_unmarked(leaf, "a", "t.waiting", {"Nmqtt-Pub": "1"})
+    reader = device(leaf, "r", clean=False, **login("a"))
+    store_unmarked(leaf, "a", "t.new", {"Nmqtt-Pub": "1"})
+    assert [reader.message().topic for _ in range(2)] == ["t/waiting", "t/new"]
+
+
+def test_a_copy_names_its_side_unless_that_exceeds_max_payload(node, device):
+    hub = node("hub", with_streams({"A": ""}) + "max_payload: 30000\n")
+    reader, writer = device(hub, "r", clean=False, **login("a")), device(hub, "w", **login("a"))
+    reader.subscribe("t", 1)
+    reader.disconnect()
+    largest = 30000 - len("NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n")
+    for spare in (0, 27, 28):
+        assert writer.publish("t", b"x" * (largest - spare), 1) == 0
+        stored = request(hub, "a", "$JS.API.STREAM.MSG.GET.$MQTT_msgs", {"last_by_subj": "$MQTT.msgs.t"})
+        assert (b"Martlet-Mqtt-Side" in base64.b64decode(stored["message"]["hdrs"])) == (spare == 28)
+
+
+def test_an_import_of_an_earlier_release_displaces_no_other(node, device):
+    """0.2.0 numbers its imported copies, so their ids do not tell which import has made them."""
+    hub = node("hub", with_streams(WAYS["stream"][1]))
+    device(hub, "creates the streams", clean=False, **login("a"))
+    reader = device(hub, "r", **login("b"))
+    reader.subscribe("+/+", 2)
+    leaf = node("leaf", with_streams({"A": "", "B": ""}), hub, "AB", False, to="ab")
+    store_unmarked(leaf, "b", "v.x", {"Nmqtt-Pub": "2", "Nats-Msg-Id": "q2-1-device-1"})
+    store_unmarked(leaf, "a", "t.x", {"Nmqtt-Pub": "2", "Nats-Msg-Id": "q2-1-device"})
+    assert [reader.message().topic for _ in range(2)] == ["v/x", "u/x"]
 
 
 def test_a_hub_confines_the_denied_copy_of_an_earlier_release(node, device):
