@@ -49,7 +49,7 @@ Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
                [](json::Writer& json) { json.Member("action", "create"); });
 }
 
-Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
+Consumer::Consumer(Stream& stream, const ConsumerRecord& record, const store::CountRequest* backlog,
                    std::optional<store::Checkpoint> checkpoint)
     : stream_(stream),
       context_(stream.context()),
@@ -58,7 +58,7 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record,
       config_(record.config),
       checkpoint_(*this, context_, std::move(checkpoint)),
       cursor_(stream.log(), config_) {
-  cursor_.Restore(record);
+  cursor_.Restore(record, backlog);
   acks_.Restore(record);
   RestoreFeatures(record);
   Begin();

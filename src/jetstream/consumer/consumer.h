@@ -52,7 +52,8 @@ class Consumer {
   Consumer(Stream& stream, ConsumerConfig config, std::string name,
            std::optional<store::Checkpoint> checkpoint);
   /// As it was before a start, or elsewhere. It is saved again only if it differs from the record.
-  Consumer(Stream& stream, const ConsumerRecord& record,
+  /// `backlog`: see ConsumerCursor::Restore().
+  Consumer(Stream& stream, const ConsumerRecord& record, const store::CountRequest* backlog,
            std::optional<store::Checkpoint> checkpoint);
   ~Consumer();
   Consumer(const Consumer&) = delete;

@@ -80,15 +80,20 @@ uint64_t ConsumerCursor::NextMatch() {
   return ahead_.empty() ? 0 : ahead_.back();
 }
 
+store::CountRequest ConsumerCursor::BacklogOf(const ConsumerRecord& record) {
+  return {.filter = store::SubjectFilter(record.config.AllFilters()),
+          .from = std::max(record.position(), record.resume)};
+}
+
 // Its stream may have lost messages that a machine had not synced when it went down: those to come
 // have their sequences, and are new to the consumer.
-void ConsumerCursor::Restore(const ConsumerRecord& record) {
+void ConsumerCursor::Restore(const ConsumerRecord& record, const store::CountRequest* backlog) {
   const store::LogState& log = log_.state();
   next_ =
       std::min(record.position(), std::max(log.last_sequence + 1, record.config.start_sequence));
   resume_ = std::min(record.resume, log.last_sequence + 1);
   selected_ = record.selected;
-  Recount();
+  Recount(backlog);
 }
 
 void ConsumerCursor::Record(ConsumerRecord& record) const {
@@ -125,14 +130,16 @@ void ConsumerCursor::OnEmptied() {
 }
 
 // Finds what is left to deliver after the stream or the filters have changed.
-void ConsumerCursor::Recount() {
+void ConsumerCursor::Recount(const store::CountRequest* known) {
   ahead_.clear();
   std::erase_if(selected_, [&](uint64_t sequence) {
     const store::Subject* const subject = log_.SubjectOf(sequence);
     return subject == nullptr || !filter_.Matches(subject->text());
   });
   if (selected_.empty()) next_ = std::max(next_, resume_);
-  undelivered_ = selected_.size() + log_.Count(filter_, selected_.empty() ? next_ : resume_);
+  const uint64_t from = selected_.empty() ? next_ : resume_;
+  const bool is_known = known != nullptr && known->from == from;
+  undelivered_ = selected_.size() + (is_known ? known->count : log_.Count(filter_, from));
 }
 
 }  // namespace martlet::jetstream

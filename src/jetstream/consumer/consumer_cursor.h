@@ -8,6 +8,7 @@
 
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/stream/stream_files.h"
+#include "store/log_counts.h"
 #include "store/message_log.h"
 
 namespace martlet::jetstream {
@@ -36,7 +37,10 @@ class ConsumerCursor {
 
   /// Begins where the deliver policy says.
   void Start(const ConsumerConfig& config);
-  void Restore(const ConsumerRecord& record);
+  /// What Restore() has to count, so that the consumers of a stream can do that together.
+  static store::CountRequest BacklogOf(const ConsumerRecord& record);
+  /// `backlog`: null, or BacklogOf() as counted in the present log.
+  void Restore(const ConsumerRecord& record, const store::CountRequest* backlog);
   /// Fills in the members that Restore() reads.
   void Record(ConsumerRecord& record) const;
   /// Continues at a sequence. With `selects`, at the last message of each subject from there on.
@@ -76,7 +80,7 @@ class ConsumerCursor {
  private:
   void Select(uint64_t from);
   void PopSelected();
-  void Recount();
+  void Recount(const store::CountRequest* known = nullptr);
 
   const store::MessageLog& log_;
   store::SubjectFilter filter_;

@@ -19,6 +19,27 @@ namespace {
 
 constexpr std::string_view kConsumerDeleted = "409 Consumer Deleted";
 
+// Those of the consumers that a stream is about to restore.
+class Backlogs {
+ public:
+  explicit Backlogs(Stream& stream)
+      : stream_(stream), counted_(LogTotals::Of(stream.log().state())) {}
+
+  void Add(const ConsumerRecord& record) { requests_.push_back(ConsumerCursor::BacklogOf(record)); }
+  void Count() { stream_.context().steps += store::CountEach(stream_.log(), requests_); }
+  /// In the order of Add(). Null if restoring an earlier consumer has changed the log.
+  const store::CountRequest* Next() {
+    const store::CountRequest& next = requests_[taken_++];
+    return counted_.Match(stream_.log().state()) ? &next : nullptr;
+  }
+
+ private:
+  Stream& stream_;
+  const LogTotals counted_;
+  std::vector<store::CountRequest> requests_;
+  size_t taken_ = 0;
+};
+
 ApiError SecondUnfiltered() {
   return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
 }
@@ -119,9 +140,13 @@ void ConsumerSet::OnPurged(uint64_t first) {
 
 std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
   if (std::string error = files_ != nullptr ? LoadFiles() : ""; !error.empty()) return error;
+  Backlogs backlogs(stream_);
+  for (const ConsumerRecord& record : records) backlogs.Add(record);
+  backlogs.Count();
   for (const ConsumerRecord& record : records) {
+    const store::CountRequest* const backlog = backlogs.Next();
     if (Find(record.name) != nullptr) continue;
-    Add(std::make_unique<Consumer>(stream_, record, std::nullopt));
+    Add(std::make_unique<Consumer>(stream_, record, backlog, std::nullopt));
   }
   return {};
 }
@@ -160,10 +185,14 @@ std::string ConsumerSet::LoadFiles() {
   }
   // The previous process may have ended before it had synced the name of a file.
   const bool are_named = !found.empty() && files_->SyncNames();
+  Backlogs backlogs(stream_);
+  for (const Found& one : found) backlogs.Add(one.record);
+  backlogs.Count();
   for (; !found.empty(); found.pop_front()) {
     auto& [record, checkpoint, needs_save] = found.front();
     if (are_named) checkpoint.OnDirectorySynced();
-    Consumer& consumer = Add(std::make_unique<Consumer>(stream_, record, std::move(checkpoint)));
+    Consumer& consumer =
+        Add(std::make_unique<Consumer>(stream_, record, backlogs.Next(), std::move(checkpoint)));
     if (needs_save || !are_named) consumer.WantWholeSave();
   }
   return {};

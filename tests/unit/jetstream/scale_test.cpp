@@ -65,6 +65,25 @@ class Scale : public OneStream {
   static constexpr int kLong = 3 * kSliceSteps;
 };
 
+TEST_F(Scale, AStartCountsTheBacklogsOfAllConsumersInOnePass) {
+  Api("STREAM.CREATE.S", R"({"name":"S","subjects":["s.>"]})");
+  for (int i = 0; i < 3000; ++i) {
+    world().Publish("s." + std::to_string(i) + ".e" + std::to_string(i % 30), "x");
+  }
+  world().Work();
+  const auto start_with = [&](int consumers) {
+    for (int i = 0; i < consumers; ++i) {
+      const std::string name = "e" + std::to_string(i);
+      TryConsumer(R"(,"filter_subject":"s.*.)" + name + '"', name);
+    }
+    Restart();
+    EXPECT_THAT(Api("CONSUMER.INFO.S.e2"), HasSubstr(R"("num_pending":100,)"));
+    return world().engine().steps() + log().search_steps();
+  };
+  const uint64_t few = start_with(3);
+  EXPECT_LT(start_with(30), 2 * few);
+}
+
 TEST_F(Scale, RequestsCostTheSameBesideTenTimesTheConsumersAndStreams) {
   PutStream("CREATE", R"(,"retention":"interest","allow_rollup_hdrs":true,"allow_direct":true)");
   int siblings = 0;

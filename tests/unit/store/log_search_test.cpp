@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "fresh_seeds.h"
 #include "rounds.h"
+#include "store/log_counts.h"
 #include "store/message_log.h"
 #include "store/sequence_set.h"
 #include "subject/subject.h"
@@ -74,6 +75,38 @@ TEST(LogSearch, AnswersLikeAListWithManySubjectsAndFilters) {
     for (const auto& [sequence, text] : list) ASSERT_TRUE(log.Remove(sequence));
     EXPECT_EQ(log.subjects().size(), 0U);
   }
+}
+
+TEST(LogSearch, CountsManyFiltersTogetherAsOneByOne) {
+  for (const uint64_t seed : TestSeeds(Rounds(20U))) {
+    base::Random random(seed);
+    MessageLog log;
+    for (uint32_t step = 1; step < 1500; ++step) {
+      log.Append(RandomTokens(random, false), "", "", 1);
+      if (random.Below(2) == 0) log.Remove(random.Below(step));
+    }
+    std::vector<CountRequest> requests(random.Below(60));
+    for (CountRequest& request : requests) {
+      std::vector<std::string> filters(random.Below(5));
+      for (std::string& filter : filters) filter = RandomTokens(random, true);
+      request = {SubjectFilter(filters), random.Below(4) == 0 ? 0 : random.Below(1600)};
+    }
+    CountEach(log, requests);
+    for (const CountRequest& request : requests) {
+      ASSERT_EQ(request.count, log.Count(request.filter, request.from)) << "seed " << seed;
+    }
+  }
+}
+
+TEST(LogSearch, OneLateReaderDoesNotMakeAllOthersVisitEachSubject) {
+  MessageLog log;
+  for (int i = 0; i < 5000; ++i) log.Append("s." + std::to_string(i), "", "", 1);
+  std::vector<CountRequest> requests(100, {SubjectFilter({"s.*"}), 4901});
+  requests.back().from = 1;
+  const uint64_t steps = CountEach(log, requests);
+  EXPECT_LT(steps + log.search_steps(), 5 * 5000U);
+  EXPECT_EQ(requests.front().count, 100U);
+  EXPECT_EQ(requests.back().count, 5000U);
 }
 
 TEST(LogSearch, CostsNoMoreInALogOfTenTimesTheSize) {
