@@ -7,10 +7,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include <absl/container/flat_hash_map.h>
-
-#include "base/hash.h"
+#include "base/split_text_map.h"
 
 namespace martlet::jetstream {
 
@@ -35,32 +34,35 @@ class RecentIds {
   void AddOlder(std::string_view text, uint64_t sequence, int64_t time_ns) {
     if (ids_ == nullptr) ids_ = std::make_unique<Ids>();
     const Id& id = ids_->by_time.emplace_front(Id{std::string(text), sequence, time_ns});
-    ids_->by_text.try_emplace(id.text, &id);
+    ids_->by_text.PartOf(id.text).try_emplace(id.text, &id);
     ++ids_->indexed;
   }
   bool is_indexed() const { return ids_ == nullptr || ids_->indexed == ids_->by_time.size(); }
   void Index(size_t limit) {
     for (; limit > 0 && !is_indexed(); --limit) {
       const Id& id = ids_->by_time[ids_->indexed++];
-      if (ids_->by_text.try_emplace(id.text, &id).second) continue;
-      ids_->by_text.erase(id.text);  // its key is a view of the older entry
-      ids_->by_text.emplace(id.text, &id);
+      auto& part = ids_->by_text.PartOf(id.text);
+      if (part.try_emplace(id.text, &id).second) continue;
+      part.erase(id.text);  // its key is a view of the older entry
+      part.emplace(id.text, &id);
     }
   }
   /// The newest with that text; null if there is none.
   const Id* Find(std::string_view text) const {
     if (ids_ == nullptr) return nullptr;
-    const auto found = ids_->by_text.find(text);
-    return found == ids_->by_text.end() ? nullptr : found->second;
+    const auto& part = std::as_const(ids_->by_text).PartOf(text);
+    const auto found = part.find(text);
+    return found == part.end() ? nullptr : found->second;
   }
 
   void ForgetUpTo(int64_t time_ns, size_t limit = SIZE_MAX) {
     for (; limit > 0 && ids_ != nullptr && ids_->by_time.front().time_ns <= time_ns; --limit) {
       if (ids_->indexed > 0) {
         --ids_->indexed;
-        const auto found = ids_->by_text.find(ids_->by_time.front().text);
-        if (found != ids_->by_text.end() && found->second == &ids_->by_time.front())
-          ids_->by_text.erase(found);
+        const Id& id = ids_->by_time.front();
+        auto& part = ids_->by_text.PartOf(id.text);
+        const auto found = part.find(id.text);
+        if (found != part.end() && found->second == &id) part.erase(found);
       }
       ids_->by_time.pop_front();
       if (ids_->by_time.empty()) ids_.reset();
@@ -79,7 +81,7 @@ class RecentIds {
   struct Ids {
     std::deque<Id> by_time;
     size_t indexed = 0;  // from the front
-    absl::flat_hash_map<std::string_view, const Id*, base::TextHash> by_text;
+    base::SplitTextMap<const Id*> by_text;
   };
 
   std::unique_ptr<Ids> ids_;  // null while there are none
