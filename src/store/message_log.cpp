@@ -7,6 +7,19 @@
 #include "store/frame.h"
 
 namespace martlet::store {
+namespace {
+
+// In huge pages, spare capacity is resident too. So a full block gets a copy of the exact size, and
+// the next one a buffer that need not grow again, which would leave holes in the heap.
+void PassOnBuffer(LogBlock& full, LogBlock& next, size_t block_bytes) {
+  if (full.records.empty()) return;
+  std::string buffer = full.records;
+  buffer.swap(full.records);
+  buffer.clear();
+  if (buffer.capacity() <= 2 * block_bytes) next.records.swap(buffer);
+}
+
+}  // namespace
 
 MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
     : files_(std::move(files)),
@@ -39,7 +52,10 @@ void MessageLog::StartBlock() {
   LogBlock& block = blocks_.Add(state().last_sequence + 1);
   needs_block_ = false;
   block.records.reserve(std::exchange(next_block_bytes_, 0));
-  if (files_ == nullptr) return;
+  if (files_ == nullptr) {
+    if (blocks_.size() > 1) PassOnBuffer(blocks_[blocks_.size() - 2], block, blocks_.BlockBytes());
+    return;
+  }
   committer_.OnBlockStarted();
   AppendMark(Mark::kReached, state().last_sequence, state().last_time_ns, files_->seed(),
              block.records);

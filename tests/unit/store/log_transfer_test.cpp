@@ -152,5 +152,18 @@ TEST_F(MovedLog, RefusesWrongNumbers) {
   }
 }
 
+TEST(LogInMemory, FullBlocksHaveNoSpareCapacity) {
+  for (const size_t size : {1000U, 16'000U, 100'000U, 500'000U, 1'500'000U}) {
+    MessageLog log;
+    while (log.state().bytes < 4'000'000) log.Append("a", "", std::string(size, 'x'), 1);
+    auto blocks = LogTransfer(log).TakeBlocks();
+    blocks.pop_back();
+    ASSERT_GE(blocks.size(), 2U);
+    for (const auto& block : blocks) {
+      EXPECT_LT(block->records.capacity(), block->live_bytes * 21 / 20) << size;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace martlet::store
