@@ -90,10 +90,23 @@ bool CopyReceiver::Begin() {
   return true;
 }
 
+// Or a member that has missed a whole turnover of its stream would hold it twice. A kill between
+// the two checkpoints makes the removal look like damage, and the whole stream is copied.
+bool CopyReceiver::MakeRoom(uint64_t first_sequence) {
+  ReplicaStore& store = replica_.store();
+  const store::LogState& state = store.log()->state();
+  if (state.messages == 0 || state.first_sequence >= first_sequence || !store.has_expected_totals())
+    return true;
+  if (store.files() != nullptr && !replica_.files.Save()) return false;
+  store.DropBelow(first_sequence);
+  return replica_.files.NoteDisk(store.Save(false));
+}
+
 bool CopyReceiver::Take(note::Copy copy) {
   ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
   if (!copying_->draft)
     replica_.damage.set_trusted_from(std::max(replica_.damage.trusted_from(), copy.index));
+  if (!copying_->draft && !copy.rest && !MakeRoom(copy.first_sequence)) return false;
   if (!target.AddCopied(copy.messages) || !replica_.files.NoteDisk(target.Write())) return false;
   if (!copy.rest) return true;
   if (!copy.rest->replica || copy.rest->created_ns != replica_.store().created_ns()) return false;

@@ -50,6 +50,7 @@ class CopyReceiver : private ReplicaPart {
 
   bool Begin();
   void Ask();
+  bool MakeRoom(uint64_t first_sequence);
   bool Take(note::Copy copy);
 
   std::optional<Copying> copying_;

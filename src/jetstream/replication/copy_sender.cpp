@@ -63,6 +63,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   note::Copy copy = {replica_.key(), request.token,
                      replica_.leads() ? applied : std::max(applied, replica_.damage.trusted_from()),
                      messages.Take()};
+  if (replica_.leads()) copy.first_sequence = log.state().first_sequence;
   if (at == 0) {
     copy.rest = replica_.store().Record();
     copy.rest->replica->member.set_position(replica_.group().applied());

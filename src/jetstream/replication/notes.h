@@ -312,6 +312,7 @@ struct Copy {
   std::string messages = {};  // as in an entry
   std::optional<StreamRecord> rest = {};
   std::vector<uint64_t> ranges = {};  // of the messages that exist: first and last of each
+  uint64_t first_sequence = 0;        // all before it are removed; 0: it is not known
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -321,6 +322,7 @@ struct Copy {
     field("messages", self.messages);
     field("rest", self.rest);
     field("ranges", self.ranges);
+    field("first_sequence", self.first_sequence);
   }
 };
 

@@ -310,20 +310,27 @@ void ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& rang
   SetRest(std::move(rest));
   log_->set_compresses(config_.compression == Compression::kS2);
   Reach(head_.totals);
-  const store::SubjectFilter all;
   Slice slice(context_);
-  const auto remove = [&](uint64_t from, uint64_t end) {
-    for (uint64_t at = log_->Next(all, from); at != 0 && at < end; at = log_->Next(all, at + 1)) {
-      log_->Remove(at);
-      ++context_.steps;
-      slice.YieldIfUsed();
-    }
-  };
   uint64_t from = 1;
   for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
-    remove(std::exchange(from, ranges[i + 1] + 1), ranges[i]);
+    RemoveRange(std::exchange(from, ranges[i + 1] + 1), ranges[i], slice);
   }
-  remove(from, UINT64_MAX);
+  RemoveRange(from, UINT64_MAX, slice);
+}
+
+void ReplicaStore::DropBelow(uint64_t sequence) {
+  Slice slice(context_);
+  RemoveRange(1, sequence, slice);
+  head_.totals = LogTotals::Of(log_->state());
+}
+
+void ReplicaStore::RemoveRange(uint64_t from, uint64_t end, Slice& slice) {
+  const store::SubjectFilter all;
+  for (uint64_t at = log_->Next(all, from); at != 0 && at < end; at = log_->Next(all, at + 1)) {
+    log_->Remove(at);
+    ++context_.steps;
+    slice.YieldIfUsed();
+  }
 }
 
 std::vector<uint64_t> ReplicaStore::Ranges() const {

@@ -115,6 +115,8 @@ class ReplicaStore final : private EntryReader {
   /// they are malformed.
   bool AddCopied(std::string_view messages);
   void Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
+  /// Before a copy: removes what later entries have removed. REQUIRES: has_expected_totals().
+  void DropBelow(uint64_t sequence);
   /// The ranges of the messages that exist, for Complete().
   std::vector<uint64_t> Ranges() const;
 
@@ -147,6 +149,7 @@ class ReplicaStore final : private EntryReader {
   std::shared_ptr<store::MessageLog> NewLog() const;
   void SetLog(std::shared_ptr<store::MessageLog> log);
   void Reach(const LogTotals& totals);
+  void RemoveRange(uint64_t from, uint64_t end, Slice& slice);
   void RebuildInMemory();
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.

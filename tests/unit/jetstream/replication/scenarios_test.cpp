@@ -47,6 +47,27 @@ TEST_P(EachStorage, AMemberThatMissesMoreThanTheLogKeepsGetsACopy) {
   EXPECT_EQ(Messages(), 5);
 }
 
+TEST_P(EachStorage, AMemberDropsOldMessagesBeforeItCopiesAndMayRestartMeanwhile) {
+  Create(R"("num_replicas":3,"max_msgs":45,"storage":")" + GetParam() + "\"");
+  for (int i = 0; i < 45; ++i) Publish("old");
+  Server& absent = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  world_.Pass(1000);
+  Isolate(absent);
+  world_.Pass(3000);
+  for (int i = 0; i < 40; ++i) ASSERT_NE(Publish(std::string(1 << 20, 'x')), 0);
+  world_.Pass(15'000);
+  world_.Reconnect();
+  const auto state = [&] { return absent.Find("S")->store().log()->state(); };
+  for (int ms = 0; ms < 20'000 && state().last_sequence == 45; ++ms) world_.Pass(1);
+  EXPECT_LT(state().last_sequence, 85U);
+  EXPECT_EQ(state().first_sequence, 41U);
+  absent.Kill(false);
+  absent.Start();
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 45);
+  EXPECT_EQ(world_.log.find("differs"), std::string::npos);
+}
+
 TEST_F(Scenario, AResponseWaitsForTheInterestThatItsRequestHasOvertaken) {
   world_.servers[2].settings.server_tags = {"last"};
   ASSERT_TRUE(world_.StartAll());
