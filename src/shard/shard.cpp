@@ -170,6 +170,7 @@ void Shard::Turn() {
   if (!gone_.empty()) Measured(Labour::kClosing, [this] { Reap(); });
   output_watch_.Look();
   trimmer_.Watch();
+  if (streams_ != nullptr) trimmer_.WatchStreams(streams_->MessageMemory());
   if (trimmer_.is_due()) [[unlikely]]
     Measured(Labour::kMemory, [this] { trimmer_.Trim(); });
   if (handover_.has_work()) [[unlikely]]

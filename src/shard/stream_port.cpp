@@ -312,6 +312,12 @@ void StreamPort::SetConnected(uint64_t server, bool is_connected) {
   peers_.SetWanted(membership_.store, server, is_connected && !compresses);
 }
 
+int64_t StreamPort::MessageMemory() const {
+  constexpr int64_t kIndexBytes = 20;  // see store::MessageLog
+  const jetstream::Totals& totals = directory_.totals();
+  return totals.memory + kIndexBytes * totals.messages;
+}
+
 std::string StreamPort::WantCluster() {
   if (!is_clustered_) return std::string(jetstream::kNotClustered);
   if (!routes_.obstacle.empty()) return "replicas > 1 not available: " + routes_.obstacle;

@@ -72,6 +72,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool holds_control() const {
     return control_timer_.armed() && !handover_.holds() && !engine_->is_settled();
   }
+  /// About the bytes that the stored messages of the whole server take in memory.
+  int64_t MessageMemory() const;
   /// Begins to close all files. Returns whether that has ended.
   bool Close();
   /// Answers a piece of the kind kStreams, in a later turn.

@@ -12,6 +12,17 @@ void Trimmer::Watch() {
   shard_.context().timers.Arm(look_timer_, IdleDetector::kLookMs);
 }
 
+void Trimmer::WatchStreams(int64_t bytes) {
+  if (shrink_detector_.HasShrunk(bytes) == shrink_timer_.armed()) return;
+  if (shrink_timer_.armed()) return shrink_timer_.Disarm();
+  shard_.context().timers.Arm(shrink_timer_, ShrinkDetector::kDelayMs);
+}
+
+void Trimmer::OnShrunk() {
+  shrink_detector_.OnTrimmed();
+  due_ = true;
+}
+
 IdleDetector::Totals Trimmer::Work() const {
   const delivery::ShardStats& stats = shard_.context().stats;
   return {.bytes = shard_.loop().stats().received_bytes.Get() + stats.all_out_bytes(),
@@ -48,6 +59,7 @@ void Trimmer::Trim() {
 
 void Trimmer::Stop() {
   look_timer_.Disarm();
+  shrink_timer_.Disarm();
   free_timer_.Disarm();
 }
 

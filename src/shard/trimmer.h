@@ -6,6 +6,7 @@
 
 #include "base/timer_wheel.h"
 #include "shard/idle_detector.h"
+#include "shard/shrink_detector.h"
 
 namespace martlet::shard {
 
@@ -21,6 +22,8 @@ class Trimmer {
 
   /// At the end of each turn: begins to look for a quiet time if there has been much to do.
   void Watch();
+  /// The same on a stream shard, with StreamPort::MessageMemory().
+  void WatchStreams(int64_t bytes);
   bool is_due() const { return due_; }
   /// Returns all memory that is allocated again on demand. Call it at the end of a turn, because
   /// unhandled completions point into receive buffers.
@@ -34,13 +37,16 @@ class Trimmer {
  private:
   IdleDetector::Totals Work() const;
   void OnLook();
+  void OnShrunk();
   void OnRetiredFreed();
 
   Shard& shard_;
   IdleDetector idle_detector_;
+  ShrinkDetector shrink_detector_;
   size_t retired_waiting_ = SIZE_MAX;  // in the index, when last looked at
   bool due_ = false;
   base::Timer look_timer_ = base::Timer::Bind<&Trimmer::OnLook>(this);
+  base::Timer shrink_timer_ = base::Timer::Bind<&Trimmer::OnShrunk>(this);
   base::Timer free_timer_ = base::Timer::Bind<&Trimmer::OnRetiredFreed>(this);
 };
 
