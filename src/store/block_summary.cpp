@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/varint.h"
 #include "s2/crc32c.h"
 
 namespace martlet::store {
@@ -34,6 +35,44 @@ bool Take(std::string_view& from, size_t count, std::vector<Value>& values) {
   return true;
 }
 
+// The checksum tells the two forms apart.
+constexpr uint32_t kCompactChecksumMask = 0x5A5A5A5A;
+
+// Four varints for each: the step of the sequence; 0 if the record follows the one before, or else
+// the step of the offset plus one; the size; the subject.
+void PutCompact(const std::vector<BlockSummary::Entry>& entries, std::string& out) {
+  BlockSummary::Entry before = {};
+  for (const BlockSummary::Entry& entry : entries) {
+    const uint64_t step = entry.offset - before.offset;
+    base::AppendUvarint(entry.sequence - before.sequence, out);
+    base::AppendUvarint(step == before.bytes ? 0 : step + 1, out);
+    base::AppendUvarint(entry.bytes, out);
+    base::AppendUvarint(entry.subject, out);
+    before = entry;
+  }
+}
+
+bool TakeCompact(std::string_view& from, size_t count, std::vector<BlockSummary::Entry>& entries) {
+  if (count > from.size() / BlockSummary::kCompactEntryBytes) return false;
+  entries.resize(count);
+  bool is_valid = true;
+  const auto take = [&] {
+    uint64_t number = 0;
+    is_valid &= base::TakeUvarint(from, number) && number <= UINT32_MAX;
+    return static_cast<uint32_t>(number);
+  };
+  BlockSummary::Entry before = {};
+  for (BlockSummary::Entry& entry : entries) {
+    entry.sequence = before.sequence + take();
+    const uint32_t step = take();
+    entry.offset = before.offset + (step == 0 ? before.bytes : step - 1);
+    entry.bytes = take();
+    entry.subject = take();
+    before = entry;
+  }
+  return is_valid;
+}
+
 }  // namespace
 
 std::string BlockSummary::Write(uint32_t seed) const {
@@ -45,7 +84,7 @@ std::string BlockSummary::Write(uint32_t seed) const {
   std::string text;
   Put(&head, 1, text);
   text += begin;
-  Put(entries.data(), entries.size(), text);
+  is_compact ? PutCompact(entries, text) : Put(entries.data(), entries.size(), text);
   for (const std::string_view subject : subjects) {
     const auto bytes = static_cast<uint32_t>(subject.size());
     Put(&bytes, 1, text);
@@ -53,6 +92,7 @@ std::string BlockSummary::Write(uint32_t seed) const {
   for (const std::string_view subject : subjects) text += subject;
   if (saved_bytes != 0) Put(&saved_bytes, 1, text);
   head.checksum = s2::ExtendCrc32c(seed, std::string_view(text).substr(sizeof head.checksum));
+  if (is_compact) head.checksum ^= kCompactChecksumMask;
   std::memcpy(text.data(), &head.checksum, sizeof head.checksum);
   return text;
 }
@@ -61,21 +101,21 @@ std::optional<BlockSummary> BlockSummary::Read(std::string_view text, uint32_t s
   SummaryHead head;
   if (text.size() < sizeof head + kBeginBytes) return std::nullopt;
   std::memcpy(&head, text.data(), sizeof head);
-  if (s2::ExtendCrc32c(seed, text.substr(sizeof head.checksum)) != head.checksum) {
-    return std::nullopt;
-  }
+  const uint32_t mask = s2::ExtendCrc32c(seed, text.substr(sizeof head.checksum)) ^ head.checksum;
+  if (mask != 0 && mask != kCompactChecksumMask) return std::nullopt;
   text.remove_prefix(sizeof head);
   BlockSummary summary = {.begin = text.substr(0, kBeginBytes),
                           .covered = head.covered,
                           .last_sequence = head.last_sequence,
                           .last_time_ns = head.last_time_ns,
                           .entries = {},
-                          .subjects = {}};
+                          .subjects = {},
+                          .is_compact = mask != 0};
   text.remove_prefix(kBeginBytes);
   std::vector<uint32_t> sizes;
-  if (!Take(text, head.entries, summary.entries) || !Take(text, head.subjects, sizes)) {
-    return std::nullopt;
-  }
+  const bool has_entries = summary.is_compact ? TakeCompact(text, head.entries, summary.entries)
+                                              : Take(text, head.entries, summary.entries);
+  if (!has_entries || !Take(text, head.subjects, sizes)) return std::nullopt;
   for (const uint32_t bytes : sizes) {
     if (bytes > text.size()) return std::nullopt;
     summary.subjects.push_back(text.substr(0, bytes));

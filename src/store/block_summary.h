@@ -19,6 +19,7 @@ struct BlockSummary {
     uint32_t subject;   // index into `subjects`, shifted; the lowest bit indicates headers
   };
   static constexpr size_t kBeginBytes = 32;
+  static constexpr size_t kCompactEntryBytes = 4;
 
   std::string_view begin;  // the first bytes of the block's file, which identify it
   uint64_t covered = 0;    // how much of the file it describes
@@ -27,6 +28,8 @@ struct BlockSummary {
   std::vector<Entry> entries;
   std::vector<std::string_view> subjects;
   int64_t saved_bytes = 0;  // see LogBlock; 0 for a block without frames
+  /// Entries take about kCompactEntryBytes. 0.2.0 takes such a summary for a damaged one.
+  bool is_compact = false;
 
   std::string Write(uint32_t seed) const;
   /// Borrows from `text`. Returns nothing if the text is damaged.

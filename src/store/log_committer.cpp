@@ -388,23 +388,27 @@ void LogCommitter::Summarize(const LogBlock& block) {
                           .subjects = {},
                           .saved_bytes = block.saved_bytes};
   absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
-  size_t bytes = 0;
+  size_t subject_bytes = 0;
+  const auto is_worth = [&](size_t entry_bytes) {
+    return subject_bytes + block.messages * entry_bytes <= block.written / kWorth;
+  };
+  summary.entries.reserve(block.messages);
   for (const LogEntry& entry : block.entries) {
     if (entry.subject == 0) continue;
     const uint32_t id = entry.subject >> 1U;
     const auto [place, is_new] = places.emplace(id, static_cast<uint32_t>(summary.subjects.size()));
     if (is_new) {
       summary.subjects.push_back(index_.subjects()[id].text());
-      bytes += summary.subjects.back().size();
+      subject_bytes += summary.subjects.back().size();
+      if (!is_worth(BlockSummary::kCompactEntryBytes)) return;
     }
     summary.entries.push_back(
         {.sequence = entry.sequence,
          .offset = entry.offset,
          .bytes = entry.bytes,
          .subject = place->second << 1U | (entry.subject & LogEntry::kHasHeaders)});
-    bytes += sizeof entry;
-    if (bytes > block.written / kWorth) return;
   }
+  summary.is_compact = !is_worth(sizeof(BlockSummary::Entry));
   StoredMessage last;
   if (!summary.entries.empty()) {
     if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;

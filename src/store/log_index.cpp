@@ -10,8 +10,17 @@ LogIndex::LogIndex(LogBlocks& blocks, uint64_t first) : blocks_(blocks) {
 }
 
 void LogIndex::Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns) {
+  entry.subject |= subjects_.AddMessage(subject, block.first + entry.sequence) << 1U;
+  Count(block, entry, time_ns);
+}
+
+void LogIndex::AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns) {
+  subjects_.AddMessage(entry.subject >> 1U, block.first + entry.sequence);
+  Count(block, entry, time_ns);
+}
+
+void LogIndex::Count(LogBlock& block, LogEntry entry, int64_t time_ns) {
   const uint64_t sequence = state_.last_sequence = block.first + entry.sequence;
-  entry.subject |= subjects_.AddMessage(subject, sequence) << 1U;
   block.entries.push_back(entry);
   ++block.messages;
   block.live_bytes += entry.bytes;

@@ -50,6 +50,8 @@ class LogIndex {
 
   /// Enters the newest message, whose record is in the last block.
   void Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns);
+  /// The same without a search, if the entry has the id of a subject with messages.
+  void AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns);
   /// False if there is no such message. Calls `removed_from` with its block, which may be dropped
   /// right afterwards.
   template <class RemovedFrom>
@@ -103,6 +105,7 @@ class LogIndex {
     return CountedBytes(entry.bytes - sizeof(RecordHead) - 2,
                         (entry.subject & LogEntry::kHasHeaders) != 0);
   }
+  void Count(LogBlock& block, LogEntry entry, int64_t time_ns);
   LogBlock* Erase(uint64_t sequence);
   void MoveFirst();
   const LogEntry* Find(uint64_t sequence, const LogBlock** of = nullptr) const;

@@ -48,6 +48,7 @@ class LogRecovery {
   void SkipLostEnd();
   LogBlock& AddLoaded(uint64_t first);
   bool LoadSummarized(uint64_t first, std::string& text);
+  void LoadEntries(LogBlock& block, const BlockSummary& summary);
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
   void LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message,
                    uint64_t damaged_bytes);
@@ -140,21 +141,31 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   block.entries.reserve(summary->entries.size());
   block.packed = ReadMark(summary->begin) == Mark::kPacked;
   block.saved_bytes = summary->saved_bytes;
-  for (size_t at = 0; at < summary->entries.size(); ++at) {
-    const BlockSummary::Entry& entry = summary->entries[at];
-    if (const size_t ahead = at + LogIndex::kPrefetched; ahead < summary->entries.size())
-      index_.subjects().Prefetch(summary->subjects[summary->entries[ahead].subject >> 1U]);
-    index_.Add(block,
-               {.sequence = entry.sequence,
-                .offset = entry.offset,
-                .bytes = entry.bytes,
-                .subject = entry.subject & LogEntry::kHasHeaders},
-               summary->subjects[entry.subject >> 1U], summary->last_time_ns);
-  }
+  LoadEntries(block, *summary);
   found_.torn.reset();  // it was written after a sync
   index_.Reach(summary->last_sequence, summary->last_time_ns);
   LoadRecords(block, summary->covered, of_file);
   return true;
+}
+
+// Each subject is searched once. They are listed in the order of their first messages.
+void LogRecovery::LoadEntries(LogBlock& block, const BlockSummary& summary) {
+  std::vector<uint32_t> ids(summary.subjects.size());
+  for (const BlockSummary::Entry& one : summary.entries) {
+    const size_t at = one.subject >> 1U;
+    const LogEntry entry = {.sequence = one.sequence,
+                            .offset = one.offset,
+                            .bytes = one.bytes,
+                            .subject = ids[at] << 1U | (one.subject & LogEntry::kHasHeaders)};
+    if (ids[at] != 0) {
+      index_.AddToSubject(block, entry, summary.last_time_ns);
+      continue;
+    }
+    if (const size_t ahead = at + LogIndex::kPrefetched; ahead < ids.size())
+      index_.subjects().Prefetch(summary.subjects[ahead]);
+    index_.Add(block, entry, summary.subjects[at], summary.last_time_ns);
+    ids[at] = block.entries.back().subject >> 1U;
+  }
 }
 
 // The records of a file from an offset on.

@@ -35,6 +35,8 @@ class Subjects {
 
   /// Adds the newest message, and its subject if that is new. Returns the subject's id.
   uint32_t AddMessage(std::string_view text, uint64_t sequence);
+  /// The same for a subject that has a message.
+  void AddMessage(uint32_t id, uint64_t sequence) { pool_.AddMessage(id, sequence); }
   /// The subject goes with its last message.
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();

@@ -184,8 +184,8 @@ TEST_P(EncodedCrash, ASummarySaysWhatItsBlockSays) {
     {
       const std::unique_ptr<MessageLog> log = OpenLog(disk);
       for (uint32_t i = 1; i <= 200; ++i) {
-        // Only blocks that stay large get a summary.
-        std::string body = BodyOf(i);
+        // Only blocks that stay large get a summary, and those of small messages a compact one.
+        std::string body = BodyOf(i).substr(0, seed % 2 == 0 ? SIZE_MAX : 60);
         for (char& byte : body) byte = static_cast<char>(random.Below(256));
         log->Append("s." + std::to_string(random.Below(3)), i % 5 == 0 ? "h" : "", body, i);
         if (random.Below(4) == 0) log->Remove(1 + random.Below(i));

@@ -1,6 +1,7 @@
 # Tests of src/store; sources by hand, in alphabetical order.
 test('store', executable('store_test',
-  ['crash_test.cpp',
+  ['block_summary_test.cpp',
+   'crash_test.cpp',
    'encoding_test.cpp',
    'file_cache_test.cpp',
    'log_search_test.cpp',
