@@ -159,6 +159,7 @@ class Operator:
         self.keys = {name: jwts.Key("account") for name in [*accounts, "SYS"]}
         self.issued = int(time.time()) - 10_000  # a JWT replaces only an older one
         self.pushed = copy.deepcopy(accounts)
+        self.granted = {name: granted(accounts, name) for name in accounts}
         preload = {key.public: self.jwt(name) for name, key in self.keys.items()}
         if folder:
             folder.mkdir()
@@ -221,8 +222,13 @@ class Operator:
                     known = self.pushed[name]
                     imports = [one for one in account.imports if with_new_imports or one in known.imports]
                     wanted = copy.deepcopy(dataclasses.replace(account, imports=imports, users=known.users))
-                    if wanted != known:
+                    # An export that is back may ask for a token that the importer's JWT lacks.
+                    needs_token = with_new_imports and any(
+                        one not in self.granted[name] and self._activation(name, one)
+                        for one in granted(self.accounts, name))
+                    if wanted != known or needs_token:
                         answers = admin.ask("$SYS.REQ.CLAIMS.UPDATE", self.jwt(name, wanted), answers=len(members))
                         codes = [json.loads(one.body).get("data", {}).get("code") for one in answers]
                         assert codes == [200] * len(members), answers
                         self.pushed[name] = wanted
+        self.granted = {name: granted(self.accounts, name) for name in self.accounts}
