@@ -47,10 +47,10 @@ std::string EncryptRecords(std::string_view text, uint32_t seed, Cipher& cipher)
 }  // namespace
 
 bool EncryptBlocks(std::unique_ptr<BlockFiles> files) {
-  const std::optional<std::vector<uint64_t>> blocks = files->List();
-  if (!blocks || !files->RemoveSummaries()) return false;
+  const std::optional<BlockFiles::Names> names = files->List();
+  if (!names || !files->RemoveSummaries()) return false;
   std::string text;
-  for (const uint64_t block : *blocks) {
+  for (const uint64_t block : names->blocks) {
     if (!files->Load(block, text)) return false;
     const std::string encrypted = EncryptRecords(text, files->seed(), *files->cipher());
     if (encrypted != text && !files->Replace(block, encrypted)) return false;
@@ -58,6 +58,7 @@ bool EncryptBlocks(std::unique_ptr<BlockFiles> files) {
   if (!files->SyncNames()) return false;
   // A summary claims that all before it was synced, which would hide a gap in a mirror.
   MessageLog log(std::move(files), 1);
+  log.KeepOrder();
   const LoadReport report = log.Load();
   if (!report.unreadable && report.damaged_bytes == 0) log.SummarizeAll();
   return true;

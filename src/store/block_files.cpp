@@ -16,37 +16,46 @@ namespace {
 constexpr std::string_view kSuffix = ".log";
 constexpr std::string_view kUnfinished = ".new";
 constexpr std::string_view kSummarySuffix = ".sum";
+// It ends like a summary, so that 0.2.0 removes these files too when it encrypts a store.
+constexpr std::string_view kSegmentSuffix = ".manifest.sum";
 
 }  // namespace
 
-std::string BlockFiles::PathOf(uint64_t block) const {
+std::string BlockFiles::PathOf(uint64_t block, std::string_view suffix) const {
   constexpr size_t kDigits = 20;  // names have the order of the blocks
   const std::string number = std::to_string(block);
   return directory_ + "/" + std::string(kDigits - number.size(), '0') + number +
-         std::string(kSuffix);
+         std::string(suffix);
 }
+
+std::string BlockFiles::PathOf(uint64_t block) const { return PathOf(block, kSuffix); }
 
 std::string BlockFiles::SummaryPathOf(uint64_t block) const {
-  std::string path = PathOf(block);
-  path.replace(path.size() - kSuffix.size(), kSuffix.size(), kSummarySuffix);
-  return path;
+  return PathOf(block, kSummarySuffix);
 }
 
-std::optional<std::vector<uint64_t>> BlockFiles::List() {
+std::optional<BlockFiles::Names> BlockFiles::List() {
   const auto names = disk_.ReadDirectory(directory_);
   if (!names) return std::nullopt;
-  std::vector<uint64_t> blocks;
+  Names found;
   for (const std::string& name : *names) {
     if (name.ends_with(kUnfinished)) disk_.Remove(directory_ + "/" + name);
     uint64_t block = 0;
     const char* const end = name.data() + name.size();
     const auto read = std::from_chars(name.data(), end, block);
-    if (block > 0 && read.ec == std::errc() && std::string_view(read.ptr, end) == kSuffix) {
-      blocks.push_back(block);
-    }
+    if (block == 0 || read.ec != std::errc()) continue;
+    if (std::string_view(read.ptr, end) == kSuffix) found.blocks.push_back(block);
+    if (std::string_view(read.ptr, end) == kSegmentSuffix) found.segments.push_back(block);
   }
-  std::sort(blocks.begin(), blocks.end());
-  return blocks;
+  std::sort(found.blocks.begin(), found.blocks.end());
+  return found;
+}
+
+std::vector<uint64_t> BlockFiles::Versions(const std::vector<uint64_t>& blocks) {
+  std::vector<std::string> paths;
+  paths.reserve(blocks.size());
+  for (const uint64_t block : blocks) paths.push_back(PathOf(block));
+  return disk_.Versions(paths);
 }
 
 bool BlockFiles::Load(uint64_t block, std::string& text, uint64_t offset, size_t bytes) {
@@ -73,6 +82,18 @@ bool BlockFiles::RemoveSummaries() {
            return !name.ends_with(kSummarySuffix) || disk_.Remove(directory_ + "/" + name);
          });
 }
+
+bool BlockFiles::LoadSegment(uint64_t name, std::string& text) {
+  return disk_.ReadIfPresent(PathOf(name, kSegmentSuffix), UINT32_MAX, text);
+}
+
+bool BlockFiles::WriteSegment(uint64_t name, uint64_t offset, std::string_view bytes, bool sync) {
+  const std::unique_ptr<File> file = disk_.Open(
+      PathOf(name, kSegmentSuffix), offset == 0 ? Disk::Mode::kNew : Disk::Mode::kExisting);
+  return file != nullptr && file->Write(offset, bytes) && (!sync || file->Sync());
+}
+
+bool BlockFiles::RemoveSegment(uint64_t name) { return disk_.Remove(PathOf(name, kSegmentSuffix)); }
 
 bool BlockFiles::AllowFrames() {
   return allows_frames_ = allows_frames_ || RaiseFormat(disk_, Format::kEncoded);
@@ -136,6 +157,10 @@ void BlockFiles::ForgetLateWrites(uint64_t block) {
 
 bool BlockFiles::Adopt(uint64_t block) {
   new_names_ = true;
+  return SyncOne(block);
+}
+
+bool BlockFiles::SyncOne(uint64_t block) {
   const bool synced = Write(block, 0, {}, true) && Sync();
   Close(block);
   return synced;
@@ -263,6 +288,15 @@ std::string_view BlockFiles::Read(uint64_t block, uint64_t offset, size_t bytes)
                         offset + bytes <= read_offset_ + read_.size();
   if (!buffered && !Fill(block, offset, bytes)) return {};
   return std::string_view(read_).substr(offset - read_offset_, bytes);
+}
+
+void BlockFiles::OnIndexRead(bool done) {
+  if (!done) {
+    read_refused_ = true;
+    ++read_errors_;
+    read_block_ = 0;  // so that the next Read() has a result of its own
+  }
+  if (on_read_) on_read_();
 }
 
 bool BlockFiles::Fill(uint64_t block, uint64_t offset, size_t bytes) {

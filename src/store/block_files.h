@@ -29,6 +29,11 @@ class BlockFiles {
   /// A Write() to one more file syncs them all.
   static constexpr size_t kOpenMax = 64;
 
+  struct Names {
+    std::vector<uint64_t> blocks;    // their first sequences, in order
+    std::vector<uint64_t> segments;  // of the Manifest
+  };
+
   /// `directory` exists. `seed` is unique to this log, so that another log's records inside a
   /// message are never mistaken for its own. A block that reaches `block_bytes` is full.
   BlockFiles(Disk& disk, std::string directory, uint32_t seed, size_t block_bytes = kBlockBytes)
@@ -45,17 +50,27 @@ class BlockFiles {
   Cipher* cipher() const { return disk_.cipher(); }
   /// Call it before a compressed block is written. False: the disk says why.
   bool AllowFrames();
-  /// Returns the first sequences of all blocks, in order. Removes unfinished files left by a crash.
-  /// Nothing: an error.
-  std::optional<std::vector<uint64_t>> List();
+  /// Removes unfinished files left by a crash. Nothing: an error.
+  std::optional<Names> List();
   /// Reads from an offset to the end, or the given number of bytes.
   bool Load(uint64_t block, std::string& text, uint64_t offset = 0, size_t bytes = UINT32_MAX);
+  bool LoadIfPresent(uint64_t block, size_t bytes, std::string& text) {
+    return disk_.ReadIfPresent(PathOf(block), bytes, text);
+  }
+  /// See Disk.
+  std::vector<uint64_t> Versions(const std::vector<uint64_t>& blocks);
   /// The summary kept beside a block until the block is replaced or removed. It may be lost, or
   /// describe older contents.
   void SaveSummary(uint64_t block, std::string text);
   bool LoadSummary(uint64_t block, std::string& text);
-  /// Also those without a block.
+  /// Also those without a block, and the manifest.
   bool RemoveSummaries();
+  /// The files of the Manifest. A write at offset 0 empties its file first.
+  bool LoadSegment(uint64_t name, std::string& text);
+  bool WriteSegment(uint64_t name, uint64_t offset, std::string_view bytes, bool sync);
+  bool RemoveSegment(uint64_t name);
+  /// Whether the disk can spare the space for such files.
+  bool HasRoom() { return disk_.FreeBytes() > 16 * block_bytes_; }
 
   /// A sequence known to have been assigned, in case the last block is truncated or lost. It is
   /// written without a sync. 0: none is known. Nothing: an error.
@@ -77,6 +92,8 @@ class BlockFiles {
   bool Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting);
   /// Syncs a file and its name, which a process that was killed may not have done.
   bool Adopt(uint64_t block);
+  /// The same without the name.
+  bool SyncOne(uint64_t block);
   bool Sync();
   /// The next Sync() also covers what that of `before`, which has the same directory, would have.
   void InheritUnsynced(const BlockFiles& before);
@@ -94,6 +111,8 @@ class BlockFiles {
   bool read_refused() const { return read_refused_; }
   /// How many calls of Read() were refused.
   uint64_t read_errors() const { return read_errors_; }
+  /// Reading the entries of a block counts as a Read().
+  void OnIndexRead(bool done);
   /// It is called after each Read() that went to the disk.
   void set_on_read(std::function<void()> on_read) { on_read_ = std::move(on_read); }
   size_t buffer_bytes() const { return read_.capacity(); }
@@ -106,6 +125,7 @@ class BlockFiles {
     bool lasting = false;
   };
 
+  std::string PathOf(uint64_t block, std::string_view suffix) const;
   std::string PathOf(uint64_t block) const;
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);

@@ -97,6 +97,12 @@ std::string BlockSummary::Write(uint32_t seed) const {
   return text;
 }
 
+uint32_t BlockSummary::ChecksumOf(std::string_view text) {
+  uint32_t checksum = 0;
+  text.copy(reinterpret_cast<char*>(&checksum), sizeof checksum);
+  return checksum;
+}
+
 std::optional<BlockSummary> BlockSummary::Read(std::string_view text, uint32_t seed) {
   SummaryHead head;
   if (text.size() < sizeof head + kBeginBytes) return std::nullopt;

@@ -32,6 +32,8 @@ struct BlockSummary {
   bool is_compact = false;
 
   std::string Write(uint32_t seed) const;
+  /// Tells one written summary from another.
+  static uint32_t ChecksumOf(std::string_view text);
   /// Borrows from `text`. Returns nothing if the text is damaged.
   static std::optional<BlockSummary> Read(std::string_view text, uint32_t seed);
 };

@@ -54,6 +54,10 @@ class Disk {
   virtual std::unique_ptr<File> Open(const std::string& path, Mode mode) = 0;
   /// True only if it is certain that there is no such file or directory.
   virtual bool IsMissing(const std::string& path) = 0;
+  /// For each file a number that changes when the file is written or replaced. 0: it is unknown.
+  virtual std::vector<uint64_t> Versions(const std::vector<std::string>& paths) {
+    return std::vector<uint64_t>(paths.size());
+  }
   virtual bool MakeDirectory(const std::string& path) = 0;
   /// Makes the entries of a directory durable.
   virtual bool SyncDirectory(const std::string& path) = 0;

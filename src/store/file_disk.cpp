@@ -414,6 +414,23 @@ bool FileDisk::IsMissing(const std::string& path) {
   return io_->Call([&] { return IsMissingAt(directory_, path); }) != 0;
 }
 
+// Not the time of the last change of status, which a second link moves as well.
+std::vector<uint64_t> FileDisk::Versions(const std::vector<std::string>& paths) {
+  constexpr uint64_t kOddFactor = 0x9E3779B97F4A7C15;
+  std::vector<uint64_t> versions(paths.size());
+  io_->Call([&] {
+    for (size_t at = 0; at < paths.size(); ++at) {
+      struct stat status;
+      if (::fstatat(directory_, paths[at].c_str(), &status, 0) != 0) continue;
+      uint64_t& version = versions[at] = status.st_ino;
+      for (const int64_t part : {status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_size})
+        version = version * kOddFactor + static_cast<uint64_t>(part);
+    }
+    return 0;
+  });
+  return versions;
+}
+
 // Only one fiber of a thread waits on a helper, so the holder always finds a free one.
 bool FileDisk::Exclusively(const std::function<bool()>& change) {
   const std::lock_guard lock(exclusive_);

@@ -54,6 +54,7 @@ class FileDisk final : public Disk {
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
   bool IsMissing(const std::string& path) override;
+  std::vector<uint64_t> Versions(const std::vector<std::string>& paths) override;
   bool MakeDirectory(const std::string& path) override;
   bool SyncDirectory(const std::string& path) override;
   bool Rename(const std::string& from, const std::string& to) override;

@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
+
 namespace martlet::store {
 
 LogEntry LogEntry::Of(uint64_t first, uint64_t offset, size_t bytes, const StoredMessage& message) {
@@ -22,6 +24,38 @@ size_t LogBlock::EntryFrom(uint64_t sequence) const {
       entries.begin(), entries.end(), offset,
       [](const LogEntry& entry, uint64_t wanted) { return entry.sequence < wanted; });
   return static_cast<size_t>(found - entries.begin());
+}
+
+uint64_t LogBlock::Next(uint64_t from) const {
+  if (cold != nullptr) {
+    const std::optional<uint64_t> next = cold->live.Next(from - std::min(from, first));
+    return next ? first + *next : 0;
+  }
+  for (size_t at = EntryFrom(from); at < entries.size(); ++at) {
+    if (entries[at].subject != 0) return first + entries[at].sequence;
+  }
+  return 0;
+}
+
+uint64_t LogBlock::Previous(uint64_t up_to) const {
+  if (up_to < first) return 0;
+  if (cold != nullptr) {
+    const std::optional<uint64_t> previous = cold->live.Previous(up_to - first);
+    return previous ? first + *previous : 0;
+  }
+  for (size_t at = up_to == UINT64_MAX ? entries.size() : EntryFrom(up_to + 1); at-- > 0;) {
+    if (entries[at].subject != 0) return first + entries[at].sequence;
+  }
+  return 0;
+}
+
+uint64_t LogBlock::CountFrom(uint64_t from) const {
+  if (from <= first) return messages;
+  if (cold != nullptr) return cold->live.CountFrom(from - first);
+  if (messages == entries.size()) return messages - EntryFrom(from);
+  return static_cast<uint64_t>(
+      std::count_if(entries.begin() + static_cast<ptrdiff_t>(EntryFrom(from)), entries.end(),
+                    [](const LogEntry& entry) { return entry.subject != 0; }));
 }
 
 size_t LogBlocks::BlockOf(uint64_t sequence) const {
@@ -45,48 +79,18 @@ LogBlock* LogBlocks::Find(uint64_t first) const {
   return block->first == first ? block : nullptr;
 }
 
-LogBlocks::Place LogBlocks::From(uint64_t sequence) const {
-  if (blocks_.empty()) return {};
-  Place place = {.block = BlockOf(sequence)};
-  const LogBlock& block = *blocks_[place.block];
-  place.entry = block.EntryFrom(sequence);
-  if (place.entry < block.entries.size() && block.entries[place.entry].subject != 0) return place;
-  Advance(place);
-  return place;
-}
-
-bool LogBlocks::Advance(Place& place) const {
-  while (place.block < blocks_.size()) {
-    const std::vector<LogEntry>& entries = blocks_[place.block]->entries;
-    while (++place.entry < entries.size()) {
-      if (entries[place.entry].subject != 0) return true;
-    }
-    ++place.block;
-    place.entry = SIZE_MAX;  // before the first
+uint64_t LogBlocks::Next(uint64_t from) const {
+  for (size_t at = BlockOf(from); at < blocks_.size(); ++at) {
+    if (const uint64_t next = blocks_[at]->Next(from); next != 0) return next;
   }
-  return false;
+  return 0;
 }
 
-LogBlocks::Place LogBlocks::Behind(uint64_t sequence) const {
-  const size_t at = BlockOf(sequence);
-  const LogBlock& block = *blocks_[at];
-  return {at, sequence == UINT64_MAX ? block.entries.size() : block.EntryFrom(sequence + 1)};
-}
-
-bool LogBlocks::Retreat(Place& place) const {
-  for (;;) {
-    const std::vector<LogEntry>& entries = blocks_[place.block]->entries;
-    while (place.entry > 0) {
-      if (entries[--place.entry].subject != 0) return true;
-    }
-    if (place.block == 0) return false;
-    place.entry = blocks_[--place.block]->entries.size();
+uint64_t LogBlocks::Previous(uint64_t up_to) const {
+  for (size_t at = blocks_.empty() ? 0 : BlockOf(up_to) + 1; at-- > 0;) {
+    if (const uint64_t previous = blocks_[at]->Previous(up_to); previous != 0) return previous;
   }
-}
-
-uint64_t LogBlocks::SequenceAt(const Place& place) const {
-  const LogBlock& block = *blocks_[place.block];
-  return block.first + block.entries[place.entry].sequence;
+  return 0;
 }
 
 // Entries do not know the size of a frame, but it ends before the next one.
@@ -118,22 +122,34 @@ std::string_view LogBlocks::RecordOf(const LogBlock& block, const LogEntry& entr
   return fits ? record : std::string_view();
 }
 
-bool LogBlocks::Read(const LogBlock& block, const LogEntry& entry, StoredMessage& message) const {
-  const uint64_t sequence = block.first + entry.sequence;
-  const StoredMessage* found = frame_ == nullptr ? nullptr : frame_->Find(sequence);
-  if (found == nullptr) {
-    const std::string_view record = RecordOf(block, entry);
-    if (record.empty()) return false;
-    if (ReadMark(record) != Mark::kFrame) {
-      message = ReadRecord(record);
-      return true;
-    }
-    if (frame_ == nullptr) frame_ = std::make_unique<Frame>();
-    (void)frame_->Read(record, files_->seed(), files_->cipher());
-    found = frame_->Find(sequence);
-  }
+bool LogBlocks::FindInFrame(uint64_t sequence, StoredMessage& message) const {
+  const StoredMessage* const found = frame_ == nullptr ? nullptr : frame_->Find(sequence);
   if (found != nullptr) message = *found;
   return found != nullptr;
+}
+
+bool LogBlocks::Decode(std::string_view record, uint64_t sequence, StoredMessage& message) const {
+  if (record.empty()) return false;
+  if (ReadMark(record) != Mark::kFrame) {
+    const StoredMessage found = ReadRecord(record);
+    if (found.sequence != sequence || found.subject.empty()) return false;
+    message = found;
+    return true;
+  }
+  if (frame_ == nullptr) frame_ = std::make_unique<Frame>();
+  (void)frame_->Read(record, files_->seed(), files_->cipher());
+  return FindInFrame(sequence, message);
+}
+
+bool LogBlocks::Read(const LogBlock& block, const LogEntry& entry, StoredMessage& message) const {
+  const uint64_t sequence = block.first + entry.sequence;
+  return FindInFrame(sequence, message) || Decode(RecordOf(block, entry), sequence, message);
+}
+
+bool LogBlocks::ReadCold(const LogBlock& block, uint64_t sequence, StoredMessage& message) const {
+  const auto relative = static_cast<uint32_t>(sequence - block.first);
+  return FindInFrame(sequence, message) ||
+         Decode(block.cold->Read(*files_, block.first, block.written, relative), sequence, message);
 }
 
 LogBlock& LogBlocks::Add(uint64_t first) {
@@ -208,6 +224,7 @@ bool LogBlocks::CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker*
 
 // With `end` it scrubs.
 bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
+  CHECK(block.cold == nullptr);
   const size_t mark_bytes = RecordBytes({}, {}, {});
   const bool is_tail = end != nullptr && &block == &back();
   std::optional<FramePacker> packer;
@@ -256,6 +273,8 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   }
   block.begin = block.written = records.size();
   block.FreeRecords();
+  block.summary_checksum = 0;
+  block.is_indexed = false;
   block.damaged |= damaged;
   block.packed = packer.has_value();
   const bool has_frames = block.packed || files_->cipher() != nullptr;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "store/block_files.h"
+#include "store/cold_block.h"
 #include "store/frame.h"
 #include "store/memory_file.h"
 #include "store/record.h"
@@ -36,8 +37,9 @@ struct LogBlock {
   static constexpr size_t kEntriesMax = 65536;
 
   uint64_t first = 0;
-  std::vector<LogEntry> entries;  // by sequence
-  std::string records;            // those at the end
+  std::vector<LogEntry> entries;    // by sequence
+  std::unique_ptr<ColdBlock> cold;  // in their place; see BlockPager
+  std::string records;              // those at the end
   /// In memory, since an upgrade: all records, in the place of `records`. It takes no further ones.
   std::unique_ptr<MappedBytes> mapped;
   uint64_t begin = 0;       // where `records` begins in the file
@@ -45,12 +47,18 @@ struct LogBlock {
   uint64_t late_bytes = 0;  // after that: committed, but only the journal has them
   uint64_t live_bytes = 0;  // of the entries
   int64_t saved_bytes = 0;  // by frames, against plain records; encryption alone makes it negative
+  uint64_t used_at = 0;     // by the clock of the BlockPager
   uint32_t messages = 0;
+  uint32_t summary_checksum = 0;  // 0: this version of the file has no summary
   bool has_file = false;
-  bool changed = false;  // since the last commit
-  bool lasting = false;  // and one of the changes must be durable
-  bool damaged = false;  // the file may have something else
-  bool packed = false;   // it has compressed frames
+  bool changed = false;     // since the last commit
+  bool lasting = false;     // and one of the changes must be durable
+  bool damaged = false;     // the file may have something else
+  bool packed = false;      // it has compressed frames
+  bool has_marks = false;   // of removals, which may not be synced
+  bool is_indexed = false;  // the BlockIndexer has seen it as it is
+  bool has_row = false;     // so it was durable then
+  bool is_quiet = false;    // no removal since the last search for outdated rows
 
   uint64_t bytes() const { return begin + records.size(); }
   /// All records of a block in memory.
@@ -67,6 +75,10 @@ struct LogBlock {
   std::string_view uncommitted() const { return unwritten().substr(late_bytes); }
   /// The index of the first entry with that sequence or a later one.
   size_t EntryFrom(uint64_t sequence) const;
+  /// Of its messages; 0: there is none. These also work while it is cold.
+  uint64_t Next(uint64_t from) const;
+  uint64_t Previous(uint64_t up_to) const;
+  uint64_t CountFrom(uint64_t from) const;
   /// Return the memory, which clear() would keep.
   void FreeEntries() { std::vector<LogEntry>().swap(entries); }
   void FreeRecords() { std::string().swap(records); }
@@ -80,17 +92,12 @@ struct LogBlock {
 /// Invariants: the file of a dropped block is "doomed": it stays until RemoveDoomed().
 class LogBlocks {
  public:
-  /// The position of a search.
-  struct Place {
-    size_t block = 0;
-    size_t entry = 0;
-  };
-
   /// `files` is null for a log in memory.
   explicit LogBlocks(BlockFiles* files) : files_(files) {}
   LogBlocks(const LogBlocks&) = delete;
   LogBlocks& operator=(const LogBlocks&) = delete;
 
+  BlockFiles* files() const { return files_; }
   bool in_memory() const { return files_ == nullptr; }
   /// The size at which a block is full.
   size_t BlockBytes() const { return in_memory() ? size_t{1} << 20 : files_->block_bytes(); }
@@ -104,17 +111,13 @@ class LogBlocks {
   /// Null if it has gone.
   LogBlock* Find(uint64_t first) const;
 
-  /// The place of the first message from a sequence on; behind the last block if there is none.
-  Place From(uint64_t sequence) const;
-  /// Moves to the next message. False: there is none.
-  bool Advance(Place& place) const;
-  /// The place behind all messages up to a sequence. REQUIRES: there is a block.
-  Place Behind(uint64_t sequence) const;
-  /// Moves to the previous message. False: there is none.
-  bool Retreat(Place& place) const;
-  uint64_t SequenceAt(const Place& place) const;
+  /// The nearest message, without a read. 0: there is none.
+  uint64_t Next(uint64_t from) const;
+  uint64_t Previous(uint64_t up_to) const;
   /// The views are valid until the next read or change. False if the disk has lost it.
   bool Read(const LogBlock& block, const LogEntry& entry, StoredMessage& message) const;
+  /// The same for a message of a cold block. False: only its entry can tell.
+  bool ReadCold(const LogBlock& block, uint64_t sequence, StoredMessage& message) const;
   /// The memory of the frame that was decoded last.
   size_t frame_bytes() const { return frame_ == nullptr ? 0 : frame_->buffer_bytes(); }
   /// Frees it. This is required before a sequence is assigned again.
@@ -149,7 +152,7 @@ class LogBlocks {
     return compresses() && !block.packed && !block.damaged && block.messages > 0;
   }
   /// Moves the records that are left together, and compresses them if compresses(). On damage or a
-  /// disk error the block stays as it is.
+  /// disk error the block stays as it is. REQUIRES: it is not cold.
   void Compact(LogBlock& block) { (void)Rewrite(block, nullptr); }
   /// Leaves no byte of a removed message in the block's file, and no damaged one. It also works for
   /// the last block, which needs the log's last sequence and time in `end`. False: the disk says
@@ -164,6 +167,8 @@ class LogBlocks {
 
   /// The record or frame of an entry. Empty if the disk has lost it.
   std::string_view RecordOf(const LogBlock& block, const LogEntry& entry) const;
+  bool FindInFrame(uint64_t sequence, StoredMessage& message) const;
+  bool Decode(std::string_view record, uint64_t sequence, StoredMessage& message) const;
   size_t StoredBytesMax(const LogBlock& block, const LogEntry& entry) const;
   bool CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker* packer,
                    std::string& records) const;

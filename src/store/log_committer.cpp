@@ -5,11 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include <absl/container/flat_hash_map.h>
-
 #include "base/check.h"
 #include "store/block_image.h"
-#include "store/block_summary.h"
 #include "store/record.h"
 
 namespace martlet::store {
@@ -305,6 +302,7 @@ void LogCommitter::NoteWaste(LogBlock& block) {
 
 void LogCommitter::FindWaste(bool with_first) {
   scrub_due_ = !unscrubbed_.empty();
+  indexer_->FindOutdated(with_first);
   for (size_t at = 0; at + 1 < blocks_.size(); ++at) {
     const LogBlock& block = blocks_[at];
     if (block.messages == 0) {
@@ -332,19 +330,24 @@ bool LogCommitter::TidyUp() {
   if (std::exchange(scrub_due_, false)) Scrub();
   while (!sparse_.empty()) {
     LogBlock* const block = find_full(sparse_.extract(sparse_.begin()).value());
-    if (block == nullptr) continue;
+    if (block == nullptr || !index_.pager().PageIn(*block)) continue;
     blocks_.Compact(*block);
     if (block->packed && std::find(full_.begin(), full_.end(), block->first) == full_.end()) {
-      Summarize(*block);
+      indexer_->Summarize(*block);
     }
     break;  // one at a time: others wait
   }
+  const size_t filled = full_.size();
   for (const uint64_t full : std::exchange(full_, {})) {
     LogBlock* const block = find_full(full);
-    if (block == nullptr) continue;
+    if (block == nullptr || block->cold != nullptr) continue;
     if (blocks_.AwaitsPacking(*block) && !block->changed) blocks_.Compact(*block);
-    Summarize(*block);
+    indexer_->Summarize(*block);
   }
+  // A row would hide the mark of a pending erasure from the next start.
+  indexer_->IndexOld(filled + 1, unscrubbed_.empty());
+  if (unscrubbed_.empty() && sparse_.empty()) indexer_->IndexOutdated();
+  if (blocks_.doomed() > 0) indexer_->manifest().DropUnused(blocks_);
   return blocks_.RemoveDoomed();
 }
 
@@ -353,8 +356,10 @@ void LogCommitter::Scrub() {
   const StoredMessage end = {.sequence = state().last_sequence, .time_ns = state().last_time_ns};
   for (const uint64_t first : std::exchange(unscrubbed_, {})) {
     LogBlock* const block = blocks_.Find(first);
-    const bool done =
-        block == nullptr ? files_->Erase(first) : !block->changed && blocks_.Scrub(*block, end);
+    const bool done = indexer_->manifest().Erase(first) &&
+                      (block == nullptr ? files_->Erase(first)
+                                        : !block->changed && index_.pager().PageIn(*block) &&
+                                              blocks_.Scrub(*block, end));
     if (!done || !files_->SyncNames()) {
       unscrubbed_.insert(first);
     } else if (block != nullptr) {
@@ -366,55 +371,7 @@ void LogCommitter::Scrub() {
 }
 
 void LogCommitter::SummarizeAll() {
-  for (size_t at = 0; at + 1 < blocks_.size(); ++at) Summarize(blocks_[at]);
-}
-
-// Not worth it where messages are hardly larger than what is told of them; nor for a block that was
-// compacted without compression, which a later one could be taken for.
-void LogCommitter::Summarize(const LogBlock& block) {
-  constexpr size_t kWorth = 8;
-  const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
-  std::string begin;
-  if (block.damaged || !files_->Load(block.first, begin, 0, RecordBytes({}, {}, {})) ||
-      CheckRecord(begin, files_->seed()) == 0 ||
-      ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
-    return;
-  }
-  BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
-                          .covered = block.written,
-                          .last_sequence = last_sequence,
-                          .last_time_ns = 0,
-                          .entries = {},
-                          .subjects = {},
-                          .saved_bytes = block.saved_bytes};
-  absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
-  size_t subject_bytes = 0;
-  const auto is_worth = [&](size_t entry_bytes) {
-    return subject_bytes + block.messages * entry_bytes <= block.written / kWorth;
-  };
-  summary.entries.reserve(block.messages);
-  for (const LogEntry& entry : block.entries) {
-    if (entry.subject == 0) continue;
-    const uint32_t id = entry.subject >> 1U;
-    const auto [place, is_new] = places.emplace(id, static_cast<uint32_t>(summary.subjects.size()));
-    if (is_new) {
-      summary.subjects.push_back(index_.subjects()[id].text());
-      subject_bytes += summary.subjects.back().size();
-      if (!is_worth(BlockSummary::kCompactEntryBytes)) return;
-    }
-    summary.entries.push_back(
-        {.sequence = entry.sequence,
-         .offset = entry.offset,
-         .bytes = entry.bytes,
-         .subject = place->second << 1U | (entry.subject & LogEntry::kHasHeaders)});
-  }
-  summary.is_compact = !is_worth(sizeof(BlockSummary::Entry));
-  StoredMessage last;
-  if (!summary.entries.empty()) {
-    if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;
-    summary.last_time_ns = last.time_ns;
-  }
-  files_->SaveSummary(block.first, summary.Write(files_->seed()));
+  for (size_t at = 0; at + 1 < blocks_.size(); ++at) indexer_->Summarize(blocks_[at]);
 }
 
 }  // namespace martlet::store

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "store/block_files.h"
+#include "store/block_indexer.h"
 #include "store/log_blocks.h"
 #include "store/log_index.h"
 
@@ -36,10 +37,17 @@ class LogCommitter {
  public:
   /// `files` is null for a log in memory, which has no changes to note.
   LogCommitter(BlockFiles* files, LogBlocks& blocks, const LogIndex& index)
-      : files_(files), blocks_(blocks), index_(index), committed_(index.state().last_sequence) {}
+      : files_(files),
+        blocks_(blocks),
+        index_(index),
+        indexer_(files == nullptr ? nullptr
+                                  : std::make_unique<BlockIndexer>(*files, blocks, index)),
+        committed_(index.state().last_sequence) {}
   LogCommitter(const LogCommitter&) = delete;
   LogCommitter& operator=(const LogCommitter&) = delete;
 
+  /// REQUIRES: the log is in files.
+  BlockIndexer& indexer() { return *indexer_; }
   /// All that the index has came from the files. `reached` is what SaveReached() had noted there.
   void OnLoaded(uint64_t reached);
   /// The last block is new, so the one before it is full.
@@ -88,7 +96,8 @@ class LogCommitter {
   bool is_erased() const { return unscrubbed_.empty(); }
   uint64_t committed() const { return committed_; }
   bool is_untidy() const {
-    return scrub_due_ || blocks_.doomed() + sparse_.size() + empty_.size() > 0;
+    return scrub_due_ || blocks_.doomed() + sparse_.size() + empty_.size() > 0 ||
+           (indexer_ != nullptr && indexer_->has_outdated() && unscrubbed_.empty());
   }
 
  private:
@@ -115,11 +124,11 @@ class LogCommitter {
   void NoteCommitted();
   void NoteWaste(LogBlock& block);
   void Scrub();
-  void Summarize(const LogBlock& block);
 
   BlockFiles* const files_;
   LogBlocks& blocks_;
   const LogIndex& index_;
+  const std::unique_ptr<BlockIndexer> indexer_;
   uint64_t committed_;
   uint64_t generation_ = 0;           // rises with each commit, and when a block is begun again
   uint64_t reached_ = 0;              // as SaveReached() has noted it

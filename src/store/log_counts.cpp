@@ -20,10 +20,12 @@ bool VisitsFewSubjects(const Subjects& subjects, const SubjectFilter& filter, ui
   });
 }
 
-uint64_t CountInOnePass(const Subjects& subjects, std::vector<CountRequest*> requests) {
+uint64_t CountInOnePass(const MessageLog& log, const std::vector<CountRequest*>& requests) {
   constexpr size_t kCountsAtOnce = 16384;
-  // In this order, a subject costs nothing for those who are past its last message.
-  std::ranges::sort(requests, {}, &CountRequest::from);
+  const Subjects& subjects = log.subjects();
+  std::vector<uint64_t> rest_from;
+  for (CountRequest* const request : requests)
+    request->count = log.CountPaged(request->filter, rest_from.emplace_back(request->from));
   using Group = std::vector<size_t>;
   std::map<std::string_view, Group> groups;
   for (size_t at = 0; at < requests.size(); ++at) {
@@ -39,7 +41,7 @@ uint64_t CountInOnePass(const Subjects& subjects, std::vector<CountRequest*> req
     for (const size_t at : group) {
       CountRequest& request = *requests[at];
       if (request.from > one.last()) break;
-      if (std::exchange(counted[at], &one) != &one) request.count += one.CountFrom(request.from);
+      if (std::exchange(counted[at], &one) != &one) request.count += one.CountFrom(rest_from[at]);
       ++steps;
       pace.Step();
     }
@@ -62,7 +64,13 @@ uint64_t CountEach(const MessageLog& log, std::span<CountRequest> requests) {
   std::vector<CountRequest*> wide;
   uint64_t cost_apart = 0;
   uint64_t steps = 0;
-  for (CountRequest& request : requests) {
+  // In this order, each block is paged in once, and a subject costs nothing for those who are past
+  // its last message.
+  std::vector<CountRequest*> sorted;
+  for (CountRequest& request : requests) sorted.push_back(&request);
+  std::ranges::sort(sorted, {}, &CountRequest::from);
+  for (CountRequest* const next : sorted) {
+    CountRequest& request = *next;
     const uint64_t cost = std::min(end - std::min(request.from, end), subjects);
     uint64_t budget = trial;
     const bool is_cheap = requests.size() == 1 || cost <= trial ||
@@ -73,7 +81,7 @@ uint64_t CountEach(const MessageLog& log, std::span<CountRequest> requests) {
     wide.push_back(&request);
     cost_apart += cost;
   }
-  if (cost_apart > subjects) return steps + CountInOnePass(log.subjects(), std::move(wide));
+  if (cost_apart > subjects) return steps + CountInOnePass(log, wide);
   for (CountRequest* const one : wide) one->count = log.Count(one->filter, one->from);
   return steps;
 }

@@ -1,6 +1,8 @@
 #include "store/log_index.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 namespace martlet::store {
 
@@ -29,13 +31,42 @@ void LogIndex::Count(LogBlock& block, LogEntry entry, int64_t time_ns) {
   state_.last_time_ns = time_ns;
 }
 
+void LogIndex::AddCold(LogBlock& block, BlockRow row) {
+  size_t ahead = kPrefetched;
+  for (const BlockRow::Part& part : row.parts) {
+    if (ahead < row.parts.size()) subjects_.Prefetch(row.parts[ahead++].subject);
+    const uint32_t id = subjects_.FindOrAdd(part.subject);
+    if (part.is_span) {
+      subjects_.SetOf(id).Fold(row.SpanOf(part, block.first));
+      continue;
+    }
+    for (const uint32_t one : row.SequencesOf(part)) subjects_.AddMessage(id, block.first + one);
+  }
+  block.cold = std::make_unique<ColdBlock>(std::move(row.cold));
+  block.begin = block.written = row.written;
+  block.live_bytes = row.live_bytes;
+  block.saved_bytes = row.saved_bytes;
+  block.messages = row.messages;
+  block.summary_checksum = row.summary_checksum;
+  block.packed = row.packed;
+  block.is_indexed = block.has_row = true;
+  if (state_.messages == 0) state_.first_sequence = block.Next(0);
+  state_.last_sequence = block.Previous(UINT64_MAX);
+  state_.messages += block.messages;
+  const uint32_t with_headers = block.cold->with_headers;
+  state_.bytes += block.live_bytes - block.messages * RecordBytes({}, {}, {}) +
+                  with_headers * CountedBytes(0, true) +
+                  (block.messages - with_headers) * CountedBytes(0, false);
+}
+
 // Returns the block that had the message, or null.
 LogBlock* LogIndex::Erase(uint64_t sequence) {
-  const LogBlock* found = nullptr;
-  const LogEntry* const entry = Find(sequence, &found);
-  if (entry == nullptr) return nullptr;
-  auto& block = const_cast<LogBlock&>(*found);
-  auto& removed = const_cast<LogEntry&>(*entry);
+  const Found found = FindEntry(sequence);
+  if (found.entry == nullptr) return nullptr;
+  LogBlock& block = *found.block;
+  LogEntry& removed = *found.entry;
+  block.has_marks = true;
+  block.is_indexed = block.is_quiet = false;
   subjects_.RemoveMessage(removed.subject >> 1U, sequence);
   state_.bytes -= CountedBytes(removed);
   removed.subject = 0;
@@ -58,7 +89,7 @@ void LogIndex::Clear() {
 void LogIndex::MoveFirst() {
   blocks_.DropEmptyFront();
   if (state_.messages == 0) return AlignFirst();
-  state_.first_sequence = blocks_.SequenceAt(blocks_.From(state_.first_sequence + 1));
+  state_.first_sequence = blocks_.Next(state_.first_sequence + 1);
 }
 
 void LogIndex::SkipTo(uint64_t sequence, int64_t time_ns) {
@@ -72,34 +103,48 @@ void LogIndex::RewindTo(uint64_t sequence, int64_t time_ns) {
   if (state_.messages == 0 && sequence == 0) state_.first_sequence = 0;
 }
 
-const LogEntry* LogIndex::Find(uint64_t sequence, const LogBlock** of) const {
-  if (sequence < state_.first_sequence || sequence > state_.last_sequence || blocks_.empty()) {
-    return nullptr;
-  }
-  const LogBlock& block = blocks_[blocks_.BlockOf(sequence)];
-  if (sequence < block.first) return nullptr;
+LogIndex::Found LogIndex::Find(uint64_t sequence) const {
+  if (sequence < state_.first_sequence || sequence > state_.last_sequence || blocks_.empty())
+    return {};
+  LogBlock& block = blocks_[blocks_.BlockOf(sequence)];
+  if (sequence < block.first) return {};
+  if (block.cold != nullptr)
+    return {block.cold->live.Has(sequence - block.first) ? &block : nullptr};
   const size_t at = block.EntryFrom(sequence);
   if (at == block.entries.size() || block.first + block.entries[at].sequence != sequence ||
       block.entries[at].subject == 0) {
-    return nullptr;
+    return {};
   }
-  if (of != nullptr) *of = &block;
-  return &block.entries[at];
+  return {&block, &block.entries[at]};
+}
+
+LogIndex::Found LogIndex::FindEntry(uint64_t sequence) const {
+  const Found found = Find(sequence);
+  if (found.block == nullptr || !pager_.PageIn(*found.block)) return found;
+  return found.entry != nullptr ? found : Find(sequence);
 }
 
 bool LogIndex::Read(uint64_t sequence, StoredMessage& message) const {
-  const LogBlock* block = nullptr;
-  const LogEntry* const entry = Find(sequence, &block);
-  return entry != nullptr && blocks_.Read(*block, *entry, message);
+  Found found = Find(sequence);
+  if (found.block != nullptr && found.entry == nullptr) {
+    if (blocks_.ReadCold(*found.block, sequence, message)) return true;
+    found = FindEntry(sequence);
+  }
+  return found.entry != nullptr && blocks_.Read(*found.block, *found.entry, message);
 }
 
 bool LogIndex::HasHeaders(uint64_t sequence) const {
-  const LogEntry* const entry = Find(sequence);
-  return entry != nullptr && (entry->subject & LogEntry::kHasHeaders) != 0;
+  Found found = Find(sequence);
+  if (found.block == nullptr) return false;
+  if (const ColdBlock* const cold = found.block->cold.get()) {
+    if (cold->with_headers == 0) return false;
+    if (cold->with_headers < found.block->messages) found = FindEntry(sequence);
+  }
+  return found.entry == nullptr || (found.entry->subject & LogEntry::kHasHeaders) != 0;
 }
 
 const Subject* LogIndex::SubjectOf(uint64_t sequence) const {
-  const LogEntry* const entry = Find(sequence);
+  const LogEntry* const entry = FindEntry(sequence).entry;
   return entry == nullptr ? nullptr : &subjects_[entry->subject >> 1U];
 }
 
@@ -123,10 +168,15 @@ std::vector<uint64_t> LogIndex::RemovedSequences() const {
     for (; expected < end && removed.size() < kRemovedMax; ++expected) removed.push_back(expected);
     expected = end;
   };
-  for (Place place = blocks_.From(expected); place.block < blocks_.size();) {
-    add_up_to(blocks_.SequenceAt(place));
-    ++expected;
-    if (!blocks_.Advance(place)) break;
+  for (size_t at = 0; at < blocks_.size() && removed.size() < kRemovedMax; ++at) {
+    const LogBlock& block = blocks_[at];
+    const uint64_t last = block.Previous(UINT64_MAX);
+    for (uint64_t left = block.messages; left > 0; --left, ++expected) {
+      add_up_to(block.Next(expected));
+      if (last - expected >= left) continue;
+      expected = last + 1;  // the rest has no gap
+      break;
+    }
   }
   add_up_to(state_.last_sequence + 1);
   return removed;

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "store/block_pager.h"
 #include "store/log_blocks.h"
 #include "store/record.h"
 #include "store/subjects.h"
@@ -37,6 +38,8 @@ class LogIndex {
 
   const LogState& state() const { return state_; }
   const Subjects& subjects() const { return subjects_; }
+  /// Paging changes no answer, so queries may do it.
+  BlockPager& pager() const { return pager_; }
   /// How much a message adds to the bytes of the state.
   uint64_t CountedBytes(size_t text_bytes, bool headers) const {
     return text_bytes + (blocks_.in_memory() ? 16 : headers ? 34 : 30);
@@ -52,8 +55,10 @@ class LogIndex {
   void Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns);
   /// The same without a search, if the entry has the id of a subject with messages.
   void AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns);
-  /// False if there is no such message. Calls `removed_from` with its block, which may be dropped
-  /// right afterwards.
+  /// While it loads: enters all messages of the last block, which is empty and becomes cold.
+  void AddCold(LogBlock& block, BlockRow row);
+  /// False if there is no such message, or after a read error. Calls `removed_from` with its block,
+  /// which may be dropped right afterwards.
   template <class RemovedFrom>
   bool Remove(uint64_t sequence, RemovedFrom&& removed_from) {
     LogBlock* const block = Erase(sequence);
@@ -89,7 +94,7 @@ class LogIndex {
   void RewindTo(uint64_t sequence, int64_t time_ns);
 
   // Queries: see the functions of MessageLog with the same names.
-  bool Has(uint64_t sequence) const { return Find(sequence) != nullptr; }
+  bool Has(uint64_t sequence) const { return Find(sequence).block != nullptr; }
   bool Read(uint64_t sequence, StoredMessage& message) const;
   bool HasHeaders(uint64_t sequence) const;
   const Subject* SubjectOf(uint64_t sequence) const;
@@ -99,7 +104,10 @@ class LogIndex {
   std::vector<uint64_t> RemovedSequences() const;
 
  private:
-  using Place = LogBlocks::Place;
+  struct Found {
+    LogBlock* block = nullptr;  // null: there is no such message
+    LogEntry* entry = nullptr;  // null also in a cold block
+  };
 
   uint64_t CountedBytes(const LogEntry& entry) const {
     return CountedBytes(entry.bytes - sizeof(RecordHead) - 2,
@@ -108,11 +116,14 @@ class LogIndex {
   void Count(LogBlock& block, LogEntry entry, int64_t time_ns);
   LogBlock* Erase(uint64_t sequence);
   void MoveFirst();
-  const LogEntry* Find(uint64_t sequence, const LogBlock** of = nullptr) const;
+  Found Find(uint64_t sequence) const;
+  /// Pages its block in, unless the disk refuses.
+  Found FindEntry(uint64_t sequence) const;
 
   LogBlocks& blocks_;
   LogState state_;
   Subjects subjects_;
+  mutable BlockPager pager_{blocks_, subjects_};
   mutable uint64_t timed_ = 0;  // the message that first_time_ns_ belongs to
   mutable int64_t first_time_ns_ = 0;
 };

@@ -30,8 +30,13 @@ uint64_t RecordsAtMost(std::string_view damaged, uint64_t next) {
 // One pass over the files, oldest first.
 class LogRecovery {
  public:
-  LogRecovery(BlockFiles& files, LogBlocks& blocks, LogIndex& index)
-      : files_(files), blocks_(blocks), index_(index) {}
+  LogRecovery(BlockFiles& files, LogBlocks& blocks, LogIndex& index, BlockIndexer& indexer,
+              bool keeps_order)
+      : files_(files),
+        blocks_(blocks),
+        index_(index),
+        indexer_(indexer),
+        keeps_order_(keeps_order) {}
 
   RecoveredLog Run() &&;
 
@@ -47,6 +52,7 @@ class LogRecovery {
   bool SyncTail();
   void SkipLostEnd();
   LogBlock& AddLoaded(uint64_t first);
+  bool LoadRow(uint64_t first, bool is_last);
   bool LoadSummarized(uint64_t first, std::string& text);
   void LoadEntries(LogBlock& block, const BlockSummary& summary);
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
@@ -59,6 +65,8 @@ class LogRecovery {
   BlockFiles& files_;
   LogBlocks& blocks_;
   LogIndex& index_;
+  BlockIndexer& indexer_;
+  const bool keeps_order_;
   RecoveredLog found_;
   Frame frame_;
   std::vector<Batch> batches_;  // of the present block
@@ -73,15 +81,21 @@ RecoveredLog LogRecovery::Run() && {
 }
 
 bool LogRecovery::LoadAll() {
-  const std::optional<std::vector<uint64_t>> firsts = files_.List();
-  if (!firsts) return false;
+  const std::optional<BlockFiles::Names> names = files_.List();
+  if (!names) return false;
+  indexer_.manifest().BeginLoad(*names);
   std::string text;
-  for (const uint64_t first : *firsts) {
-    if (LoadSummarized(first, text)) continue;
-    if (!files_.Load(first, text)) return false;
-    LoadRecords(AddLoaded(first), 0, text);
+  for (const uint64_t first : names->blocks) {
+    if (!LoadRow(first, first == names->blocks.back()) && !LoadSummarized(first, text)) {
+      if (!files_.Load(first, text)) return false;
+      LoadRecords(AddLoaded(first), 0, text);
+    }
+    if (found_.report.locked) return false;
+    // A row would hide a gap or a pending erasure from the next start.
+    if (!keeps_order_ || !found_.torn)
+      indexer_.IndexOld(SIZE_MAX, !found_.torn && found_.unerased.empty());
   }
-  if (found_.report.locked) return false;
+  (void)indexer_.manifest().Take(UINT64_MAX);
   const std::optional<uint64_t> reached = files_.LoadReached();
   if (!reached) return false;
   found_.reached = *reached;
@@ -95,9 +109,9 @@ bool LogRecovery::SyncTail() {
   constexpr size_t kAlways = 2;
   const size_t count_max = files_.has_journal() ? BlockFiles::kOpenMax + 1 : kAlways;
   for (size_t count = 1; count <= std::min(count_max, blocks_.size()); ++count) {
-    const uint64_t first = blocks_[blocks_.size() - count].first;
-    if (!files_.Adopt(first)) return false;
-    if (count >= kAlways && first <= found_.reached) break;
+    const LogBlock& block = blocks_[blocks_.size() - count];
+    if (!block.has_row && !files_.Adopt(block.first)) return false;
+    if (count >= kAlways && block.first <= found_.reached) break;
   }
   return true;
 }
@@ -125,6 +139,16 @@ LogBlock& LogRecovery::AddLoaded(uint64_t first) {
   return block;
 }
 
+bool LogRecovery::LoadRow(uint64_t first, bool is_last) {
+  const std::string text = indexer_.manifest().Take(first);
+  if (is_last || first <= state().last_sequence || !index_.pager().is_enabled()) return false;
+  std::optional<BlockRow> row = BlockRow::Read(text);
+  if (!row) return false;
+  index_.AddCold(AddLoaded(first), *std::move(row));
+  found_.torn.reset();  // it was written after a sync
+  return true;
+}
+
 // Most of a full block can be known without reading it. What was removed since stands at its end.
 bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   constexpr size_t kFewBytes = 4096;
@@ -141,6 +165,7 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   block.entries.reserve(summary->entries.size());
   block.packed = ReadMark(summary->begin) == Mark::kPacked;
   block.saved_bytes = summary->saved_bytes;
+  block.summary_checksum = BlockSummary::ChecksumOf(text);
   LoadEntries(block, *summary);
   found_.torn.reset();  // it was written after a sync
   index_.Reach(summary->last_sequence, summary->last_time_ns);
@@ -207,7 +232,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
         break;
       case Mark::kRemoved:
         if (message.time_ns == 1) found_.unerased.push_back(block.first);
-        index_.Remove(message.sequence);
+        if (message.sequence >= block.first) index_.Remove(message.sequence);  // or misplaced
         break;
       case Mark::kReached:
         CountInBatch(message.sequence);
@@ -286,8 +311,9 @@ void LoadReport::AddLost(uint64_t first, uint64_t count) {
   for (; count > 0 && lost.size() < kLostMax; --count) lost.push_back(first++);
 }
 
-RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index) {
-  return LogRecovery(files, blocks, index).Run();
+RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index,
+                        BlockIndexer& indexer, bool keeps_order) {
+  return LogRecovery(files, blocks, index, indexer, keeps_order).Run();
 }
 
 }  // namespace martlet::store

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "store/block_files.h"
+#include "store/block_indexer.h"
 #include "store/log_blocks.h"
 #include "store/log_index.h"
 
@@ -43,6 +44,8 @@ struct RecoveredLog {
 /// Fills `blocks` and `index`, which are empty, and syncs the newest files. Damage is no error:
 /// whole records are kept, incomplete atomic batches are dropped, and every sequence that may have
 /// been assigned stays used up. An I/O error is not damage: it ends the recovery.
-RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index);
+/// Old blocks come from the manifest, or are added to it. `keeps_order`: see MessageLog.
+RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index,
+                        BlockIndexer& indexer, bool keeps_order);
 
 }  // namespace martlet::store

@@ -1,6 +1,8 @@
 #include "store/log_search.h"
 
 #include <algorithm>
+#include <span>
+#include <utility>
 
 #include "base/fiber.h"
 #include "subject/subject.h"
@@ -16,38 +18,55 @@ constexpr size_t kComparisonsAtOnce = 262144;
 
 }  // namespace
 
-const Subject& LogSearch::SubjectAt(const Place& place) const {
-  return index_.subjects()[blocks_[place.block].entries[place.entry].subject >> 1U];
+bool LogSearch::Resolve(const Subject& subject, uint64_t from) const {
+  const SequenceSpan* const span = subject.SpanFrom(from);
+  return span == nullptr || from <= span->first ||
+         index_.pager().PageIn(blocks_[blocks_.BlockOf(from)]);
 }
 
-bool LogSearch::Scan(const SubjectFilter& filter, Place& place, uint64_t budget,
+bool LogSearch::OpenForScan(LogBlock& block, uint64_t budget) const {
+  constexpr uint64_t kColdBudget = 512;
+  return (block.cold == nullptr || budget >= kColdBudget) && index_.pager().PageIn(block);
+}
+
+bool LogSearch::Scan(const SubjectFilter& filter, uint64_t& from, uint64_t budget,
                      absl::FunctionRef<bool(uint64_t)> visit) const {
-  const Subject* previous = nullptr;
+  uint32_t previous = 0;
   bool matches = true;
   base::YieldEvery pace(kMessagesAtOnce);
-  for (; place.block < blocks_.size(); blocks_.Advance(place)) {
-    if (budget-- == 0) return false;
-    pace.Step();
-    ++steps_;
-    if (!filter.all() && &SubjectAt(place) != previous) {
-      previous = &SubjectAt(place);
-      matches = filter.Matches(previous->text());
+  for (size_t at = blocks_.BlockOf(from); at < blocks_.size(); ++at) {
+    LogBlock& block = blocks_[at];
+    from = std::max(from, block.first);
+    if (block.cold != nullptr && block.Next(from) == 0) continue;
+    if (!OpenForScan(block, budget)) return false;
+    for (const LogEntry& entry : std::span(block.entries).subspan(block.EntryFrom(from))) {
+      if (entry.subject == 0) continue;
+      from = block.first + entry.sequence;
+      if (budget-- == 0) return false;
+      pace.Step();
+      ++steps_;
+      if (std::exchange(previous, entry.subject) != entry.subject)
+        matches = filter.Matches(index_.subjects()[entry.subject >> 1U].text());
+      if (matches && !visit(from)) return true;
     }
-    if (matches && !visit(blocks_.SequenceAt(place))) break;
   }
   return true;
 }
 
 uint64_t LogSearch::NextWithHeaders(uint64_t from, uint64_t end) const {
-  for (Place place = blocks_.From(from); place.block < blocks_.size();
-       place = {place.block + 1, 0}) {
-    const LogBlock& block = blocks_[place.block];
-    for (; place.entry < block.entries.size(); ++place.entry) {
-      const LogEntry& entry = block.entries[place.entry];
+  for (size_t at = blocks_.BlockOf(from); at < blocks_.size(); ++at) {
+    LogBlock& block = blocks_[at];
+    if (block.cold != nullptr) {
+      const uint64_t next = block.Next(from);
+      if (next >= end) return 0;
+      if (next == 0 || block.cold->with_headers == 0) continue;
+      if (block.cold->with_headers == block.messages || !index_.pager().PageIn(block)) return next;
+    }
+    for (const LogEntry& entry : std::span(block.entries).subspan(block.EntryFrom(from))) {
       if (block.first + entry.sequence >= end) return 0;
       if ((entry.subject & LogEntry::kHasHeaders) != 0) return block.first + entry.sequence;
     }
-    if (place.block % 16 == 15) base::Fiber::Yield();
+    if (at % 16 == 15) base::Fiber::Yield();
   }
   return 0;
 }
@@ -71,8 +90,7 @@ bool LogSearch::VisitSubjects(const SubjectFilter& filter, uint64_t budget,
 uint64_t LogSearch::Next(const SubjectFilter& filter, uint64_t from) const {
   if (filter.all()) {
     ++steps_;
-    const Place place = blocks_.From(std::max(from, index_.state().first_sequence));
-    return place.block < blocks_.size() ? blocks_.SequenceAt(place) : 0;
+    return blocks_.Next(std::max(from, index_.state().first_sequence));
   }
   std::vector<uint64_t> found;
   Collect(filter, from, 1, found);
@@ -87,21 +105,31 @@ void LogSearch::Collect(const SubjectFilter& filter, uint64_t from, size_t limit
   };
   found.clear();
   from = std::max(from, index_.state().first_sequence);
+  if (filter.all()) {
+    for (uint64_t at = Next(filter, from); at != 0 && add(at);) at = Next(filter, at + 1);
+    return;
+  }
   if (!filter.literal().empty()) {
     const Subject* const subject = index_.subjects().Find(filter.literal());
-    if (subject != nullptr) subject->ForEachFrom(from, add);
+    while (subject != nullptr && Resolve(*subject, from)) {
+      const uint64_t stopped = subject->ForEachFrom(from, add);
+      if (stopped == 0) break;
+      from = stopped + 1;
+    }
     steps_ += found.size() + 1;
     return;
   }
-  Place place = blocks_.From(from);
-  for (uint64_t budget = kFirstBudget + limit; !Scan(filter, place, budget, add);
+  for (uint64_t budget = kFirstBudget + limit; !Scan(filter, from, budget, add);
        budget *= kBudgetGrowth) {
-    if (CollectBySubjects(filter, blocks_.SequenceAt(place), limit, budget, found)) return;
+    while (CollectBySubjects(filter, from, limit, budget, found)) {
+      if (from == 0) return;
+    }
   }
 }
 
-// Fills `found` up to the limit, or leaves it alone.
-bool LogSearch::CollectBySubjects(const SubjectFilter& filter, uint64_t from, size_t limit,
+// Adds to `found` up to the limit or the first span, or returns false and leaves it alone. `from`
+// becomes the place to go on, or 0.
+bool LogSearch::CollectBySubjects(const SubjectFilter& filter, uint64_t& from, size_t limit,
                                   uint64_t budget, std::vector<uint64_t>& found) const {
   std::vector<uint64_t> lowest;  // a heap
   const auto offer = [&](uint64_t sequence) {
@@ -115,39 +143,49 @@ bool LogSearch::CollectBySubjects(const SubjectFilter& filter, uint64_t from, si
     std::push_heap(lowest.begin(), lowest.end());
     return true;
   };
+  uint64_t known_up_to = UINT64_MAX;
   const bool complete = VisitSubjects(filter, budget, [&](const Subject& subject) {
-    subject.ForEachFrom(from, offer);
-    return true;
+    if (!Resolve(subject, from)) {
+      known_up_to = 0;
+    } else if (const uint64_t stopped = subject.ForEachFrom(from, offer); stopped != 0) {
+      known_up_to = std::min(known_up_to, stopped);
+    }
+    return known_up_to != 0;
   });
   if (!complete) return false;
   std::sort_heap(lowest.begin(), lowest.end());
-  found.insert(found.end(), lowest.begin(), lowest.end());
+  found.insert(found.end(), lowest.begin(), std::ranges::upper_bound(lowest, known_up_to));
+  const bool goes_on = found.size() < limit && known_up_to != 0 && known_up_to != UINT64_MAX;
+  from = goes_on ? known_up_to + 1 : 0;
   return true;
 }
 
 uint64_t LogSearch::Last(std::string_view filter, uint64_t up_to) const {
   ++steps_;
-  if (!filter.empty() && !subject::HasWildcard(filter)) {
-    const Subject* const subject = index_.subjects().Find(filter);
-    return subject == nullptr ? 0 : subject->LastUpTo(up_to);
-  }
   if (index_.state().messages == 0 || up_to < index_.state().first_sequence) return 0;
-  Place place = blocks_.Behind(up_to);
+  up_to = std::min(up_to, index_.state().last_sequence);
+  if (filter.empty()) return blocks_.Previous(up_to);
+  uint64_t last = 0;
+  const auto offer = [&](const Subject& subject) {
+    const bool is_read = Resolve(subject, up_to + 1);
+    last = is_read ? std::max(last, subject.LastUpTo(up_to)) : 0;
+    return is_read;
+  };
+  if (!subject::HasWildcard(filter)) {
+    if (const Subject* const subject = index_.subjects().Find(filter)) offer(*subject);
+    return last;
+  }
   base::YieldEvery pace(kMessagesAtOnce);
-  for (uint64_t budget = kFirstBudget;; budget *= kBudgetGrowth) {
-    for (uint64_t step = 0; step < budget; ++step, ++steps_) {
+  for (uint64_t budget = kFirstBudget, at = up_to;; budget *= kBudgetGrowth) {
+    for (uint64_t step = 0; step < budget; ++step, ++steps_, --at) {
       pace.Step();
-      if (!blocks_.Retreat(place)) return 0;
-      if (filter.empty() || subject::Matches(filter, SubjectAt(place).text())) {
-        return blocks_.SequenceAt(place);
-      }
+      at = blocks_.Previous(at);
+      if (at == 0) return 0;
+      if (!OpenForScan(blocks_[blocks_.BlockOf(at)], budget)) break;
+      if (subject::Matches(filter, index_.SubjectOf(at)->text())) return at;
     }
-    uint64_t last = 0;
     uint64_t left = budget;
-    const bool complete = index_.subjects().ForEachMatching(filter, left, [&](const Subject& one) {
-      last = std::max(last, one.LastUpTo(up_to));
-      return true;
-    });
+    const bool complete = index_.subjects().ForEachMatching(filter, left, offer);
     steps_ += budget - left;
     if (complete) return last;
   }
@@ -156,7 +194,9 @@ uint64_t LogSearch::Last(std::string_view filter, uint64_t up_to) const {
 std::vector<uint64_t> LogSearch::LastOfEach(const SubjectFilter& filter, uint64_t up_to,
                                             size_t limit) const {
   std::vector<uint64_t> found;
+  up_to = std::min(up_to, index_.state().last_sequence);
   VisitSubjects(filter, UINT64_MAX, [&](const Subject& subject) {
+    if (!Resolve(subject, up_to + 1)) return false;
     if (const uint64_t last = subject.LastUpTo(up_to); last != 0) found.push_back(last);
     return found.size() < limit;
   });
@@ -171,13 +211,7 @@ std::vector<uint64_t> LogSearch::LastOfEach(const SubjectFilter& filter, uint64_
 uint64_t LogSearch::CountAll(uint64_t from) const {
   if (from == index_.state().first_sequence) return index_.state().messages;
   const size_t at = blocks_.BlockOf(from);
-  const LogBlock& block = blocks_[at];
-  const auto begin = block.entries.begin() + static_cast<ptrdiff_t>(block.EntryFrom(from));
-  auto count = static_cast<uint64_t>(
-      block.messages == block.entries.size()
-          ? block.entries.end() - begin
-          : std::count_if(begin, block.entries.end(),
-                          [](const LogEntry& entry) { return entry.subject != 0; }));
+  uint64_t count = blocks_[at].CountFrom(from);
   for (size_t later = at + 1; later < blocks_.size(); ++later) count += blocks_[later].messages;
   return count;
 }
@@ -187,7 +221,6 @@ uint64_t LogSearch::Count(const SubjectFilter& filter, uint64_t from) const {
   if (state.messages == 0 || from > state.last_sequence) return 0;
   from = std::max(from, state.first_sequence);
   if (filter.all()) return CountAll(from);
-  Place place = blocks_.From(from);
   uint64_t scanned = 0;
   const auto add_one = [&](uint64_t /*sequence*/) {
     ++scanned;
@@ -195,18 +228,30 @@ uint64_t LogSearch::Count(const SubjectFilter& filter, uint64_t from) const {
   };
   // Counting must see all of one kind, so the subjects are known to win if they are fewer.
   const bool few_subjects = index_.subjects().size() <= state.last_sequence - from;
-  for (uint64_t budget = few_subjects ? UINT64_MAX : kFirstBudget; place.block < blocks_.size();
-       budget *= kBudgetGrowth) {
+  for (uint64_t budget = few_subjects ? UINT64_MAX : kFirstBudget;; budget *= kBudgetGrowth) {
     uint64_t rest = 0;
-    const uint64_t rest_from = blocks_.SequenceAt(place);
+    bool is_readable = true;
     const auto add_subject = [&](const Subject& subject) {
-      rest += subject.CountFrom(rest_from);
+      is_readable = is_readable && Resolve(subject, from);
+      rest += subject.CountFrom(from);
       return true;
     };
     if (VisitSubjects(filter, budget, add_subject)) return scanned + rest;
-    Scan(filter, place, budget, add_one);
+    if (Scan(filter, from, budget, add_one)) return scanned;
   }
-  return scanned;
+}
+
+uint64_t LogSearch::CountPaged(const SubjectFilter& filter, uint64_t& from) const {
+  if (blocks_.empty() || from <= index_.state().first_sequence) return 0;
+  LogBlock& block = blocks_[blocks_.BlockOf(from)];
+  if (!index_.pager().IsPaged(block) || !index_.pager().PageIn(block)) return 0;
+  uint64_t count = 0;
+  const bool is_at_end = Scan(filter, from, block.CountFrom(from), [&](uint64_t /*sequence*/) {
+    ++count;
+    return true;
+  });
+  if (is_at_end) from = index_.state().last_sequence + 1;
+  return count;
 }
 
 uint64_t LogSearch::FromTime(int64_t time_ns) const {

@@ -19,7 +19,7 @@ namespace martlet::store {
 /// subjects. Either can be a million times dearer, and nothing tells which. So both are tried with
 /// a growing budget, which costs a small multiple of the cheaper one.
 ///
-/// Ownership: borrows the blocks and the index, and changes neither.
+/// Ownership: borrows the blocks and the index, and only pages blocks in.
 /// Thread:    one. On a fiber a long search yields, and nobody may change the log meanwhile.
 class LogSearch {
  public:
@@ -33,18 +33,20 @@ class LogSearch {
   uint64_t Last(std::string_view filter, uint64_t up_to) const;
   std::vector<uint64_t> LastOfEach(const SubjectFilter& filter, uint64_t up_to, size_t limit) const;
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const;
+  uint64_t CountPaged(const SubjectFilter& filter, uint64_t& from) const;
   uint64_t FromTime(int64_t time_ns) const;
   uint64_t steps() const { return steps_; }
 
  private:
-  using Place = LogBlocks::Place;
-
-  const Subject& SubjectAt(const Place& place) const;
-  /// Both return false if the budget was too small. Scan() then leaves `place` at the next message.
-  bool Scan(const SubjectFilter& filter, Place& place, uint64_t budget,
+  /// Pages in the block in which a bound before `from` would divide a span. False: a read error.
+  bool Resolve(const Subject& subject, uint64_t from) const;
+  /// Whether the block has its entries now. With a small budget the subjects are tried first.
+  bool OpenForScan(LogBlock& block, uint64_t budget) const;
+  /// Both return false if the budget was too small. Scan() then leaves `from` where it has stopped.
+  bool Scan(const SubjectFilter& filter, uint64_t& from, uint64_t budget,
             absl::FunctionRef<bool(uint64_t)> visit) const;
   bool VisitSubjects(const SubjectFilter& filter, uint64_t budget, Subjects::Visit visit) const;
-  bool CollectBySubjects(const SubjectFilter& filter, uint64_t from, size_t limit, uint64_t budget,
+  bool CollectBySubjects(const SubjectFilter& filter, uint64_t& from, size_t limit, uint64_t budget,
                          std::vector<uint64_t>& found) const;
   uint64_t CountAll(uint64_t from) const;
 

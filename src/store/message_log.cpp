@@ -28,7 +28,7 @@ MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
       committer_(files_.get(), blocks_, index_) {}
 
 LoadReport MessageLog::Load() {
-  RecoveredLog found = RecoverLog(*files_, blocks_, index_);
+  RecoveredLog found = RecoverLog(*files_, blocks_, index_, committer_.indexer(), keeps_order_);
   committer_.OnLoaded(found.reached);
   for (const uint64_t first : found.unerased) {
     if (const LogBlock* const block = blocks_.Find(first)) committer_.RequireScrub(*block);
@@ -154,7 +154,7 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
 }
 
 void MessageLog::PlanErasure(uint64_t sequence) {
-  if (files_ == nullptr || !Has(sequence)) return;
+  if (files_ == nullptr || SubjectOf(sequence) == nullptr) return;
   to_erase_ = sequence;
   committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)]);
 }
@@ -164,11 +164,12 @@ void MessageLog::RemoveBelow(uint64_t sequence) {
   constexpr uint64_t kFewMessages = 1024;
   if (sequence <= state().last_sequence || batch_left_ > 0 ||
       (blocks_.size() <= 1 && state().messages <= kFewMessages)) {
-    while (state().messages > 0 && state().first_sequence < sequence)
-      Remove(state().first_sequence);
+    while (state().messages > 0 && state().first_sequence < sequence) {
+      if (!Remove(state().first_sequence)) break;
+    }
     return;
   }
-  if (files_ != nullptr && !blocks_.back().entries.empty()) StartBlock();
+  if (files_ != nullptr && blocks_.back().messages > 0) StartBlock();
   index_.Clear();
 }
 
@@ -186,12 +187,13 @@ void MessageLog::FindWaste(bool idle) {
 
 size_t MessageLog::CachedBytes() const {
   if (files_ == nullptr) return 0;
-  return files_->buffer_bytes() + blocks_.frame_bytes() +
+  return files_->buffer_bytes() + blocks_.frame_bytes() + index_.pager().CachedBytes() +
          (blocks_.empty() ? 0 : blocks_.back().records.capacity());
 }
 
 void MessageLog::DropCache() {
   if (files_ == nullptr) return;
+  index_.pager().DropCache();
   files_->CloseIdle();
   blocks_.ForgetFrame();
   if (blocks_.empty() || !blocks_.back().unwritten().empty()) return;
@@ -205,7 +207,7 @@ bool MessageLog::CutBack() {
   blocks_.ForgetFrame();
   const SubjectFilter all;
   for (uint64_t at = Next(all, end.sequence + 1); at != 0; at = Next(all, end.sequence + 1)) {
-    index_.Remove(at);  // without a mark
+    if (!index_.Remove(at)) return false;  // without a mark
   }
   if (!blocks_.DropBehind(end.block)) return false;
   blocks_.Spare(end.sequence + 1);
@@ -221,6 +223,7 @@ bool MessageLog::CutBack() {
       block.entries.pop_back();
     }
     block.records.clear();
+    block.summary_checksum = 0;
     block.begin = block.written = end.offset;
     // What the frames of the lost end had saved is unknown, so the rest counts as without waste.
     if (block.saved_bytes != 0) {

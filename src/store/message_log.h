@@ -39,7 +39,10 @@ namespace martlet::store {
 ///
 /// Thread:   one.
 /// Lifetime: views of messages are valid until the next one is read or changed.
-/// Size:     beside the messages, 16 bytes for each and what Subjects says.
+/// Size:     what Subjects says, and 16 bytes for each message outside of cold blocks.
+/// Errors:   what needs the subject of an old message may read its block's entries (BlockPager).
+///           If the disk refuses, a search stops early, a count may be too high, and a removal does
+///           nothing. ReadCheck tells. Has(), and searches without a filter, never read.
 class MessageLog {
  public:
   /// In memory. `first` is the sequence of the first message.
@@ -107,6 +110,9 @@ class MessageLog {
 
   /// Whether full blocks are compressed from now on. FindWaste() finds the earlier ones.
   void set_compresses(bool compresses) { blocks_.set_compresses(compresses); }
+  /// Whether old blocks are paged out, which is too slow where removals hit them at random.
+  void set_pages(bool pages) { index_.pager().set_enabled(pages); }
+  const BlockPager& pager() const { return index_.pager(); }
   /// Writes the summaries of all full blocks. REQUIRES: all is synced.
   void SummarizeAll() { committer_.SummarizeAll(); }
 
@@ -164,7 +170,7 @@ class MessageLog {
   bool Read(uint64_t sequence, StoredMessage& message) const {
     return index_.Read(sequence, message);
   }
-  /// Null if there is no such message.
+  /// Null if there is no such message, or after a read error.
   const Subject* SubjectOf(uint64_t sequence) const { return index_.SubjectOf(sequence); }
   bool Has(uint64_t sequence) const { return index_.Has(sequence); }
   /// Whether the last Read() failed for a possibly temporary reason rather than damage.
@@ -176,7 +182,7 @@ class MessageLog {
   void set_on_read(std::function<void()> on_read) { files_->set_on_read(std::move(on_read)); }
   /// Frees that memory, and closes the files that need no sync.
   void DropCache();
-  /// Known without reading it.
+  /// Known without reading it. After a read error it is true.
   bool HasHeaders(uint64_t sequence) const { return index_.HasHeaders(sequence); }
 
   /// The first message from a sequence on that the filter wants. 0: there is none.
@@ -204,6 +210,11 @@ class MessageLog {
   /// The number of messages from a sequence on.
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const {
     return search_.Count(filter, from);
+  }
+  /// Count() for the rest of a block that may be cold, behind which it moves `from`. From there on,
+  /// Subject::CountFrom() is exact.
+  uint64_t CountPaged(const SubjectFilter& filter, uint64_t& from) const {
+    return search_.CountPaged(filter, from);
   }
   /// The first message that is not older. If there is none, the sequence behind the last. After a
   /// read error it may be an older one.

@@ -1,6 +1,9 @@
 #include "store/sequence_set.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "base/shrink.h"
 
 namespace martlet::store {
 
@@ -51,15 +54,93 @@ void SequenceSet::Erase(uint64_t sequence) {
   if (chunks_.size() < chunks_.capacity() / 4) chunks_.shrink_to_fit();
 }
 
+void SequenceSet::Fold(const SequenceSpan& span) {
+  Chunk* const begin = chunks_.begin() + ChunkFrom(span.first);
+  Chunk* end = begin;
+  for (; end != chunks_.end() && end->first() <= span.last(); ++end) {
+    auto& offsets = end->offsets;
+    const size_t from = end->IndexFrom(span.first);
+    const size_t to = end->last() <= span.last() ? offsets.size() : end->IndexFrom(span.last() + 1);
+    offsets.erase(offsets.begin() + from, offsets.begin() + to);
+    offsets.shrink_to_fit();
+    size_ -= to - from;
+  }
+  chunks_.erase(std::remove_if(begin, end, [](const Chunk& one) { return one.offsets.empty(); }),
+                end);
+  if (chunks_.size() < chunks_.capacity() / 4) chunks_.shrink_to_fit();
+
+  if (folded_ == nullptr) folded_ = std::make_unique<Folded>();
+  std::vector<SequenceSpan>& spans = folded_->spans;
+  // They are most of what a large log takes.
+  if (spans.size() == spans.capacity()) spans.reserve(spans.size() + spans.size() / 4 + 1);
+  const bool is_last = spans.empty() || spans.back().first < span.first;
+  spans.insert(
+      is_last ? spans.end() : std::ranges::lower_bound(spans, span.first, {}, &SequenceSpan::first),
+      span);
+  folded_->messages += span.messages;
+}
+
+void SequenceSet::Unfold(uint64_t base, std::span<const uint32_t> sequences) {
+  std::vector<SequenceSpan>& spans = folded_->spans;
+  spans.erase(spans.begin() + (SpanFrom(base) - spans.data()));
+  if (spans.size() < spans.capacity() / 4) base::ShrinkToFit(spans);
+  folded_->messages -= sequences.size();
+  if (spans.empty()) folded_.reset();
+
+  size_t at = ChunkFrom(base);
+  if (at < chunks_.size() && chunks_[at].first() < base) {
+    auto& offsets = chunks_[at].offsets;
+    uint32_t* const middle = offsets.begin() + chunks_[at].IndexFrom(base);
+    Chunk later = {chunks_[at].base, {middle, offsets.end()}};
+    offsets.erase(middle, offsets.end());
+    offsets.shrink_to_fit();
+    chunks_.insert(chunks_.begin() + ++at, std::move(later));
+  }
+  size_ += sequences.size();
+  chunks_.insert(chunks_.begin() + at, (sequences.size() + kChunkMax - 1) / kChunkMax,
+                 Chunk{base, {}});
+  for (; !sequences.empty(); ++at) {
+    const size_t count = std::min(sequences.size(), kChunkMax);
+    chunks_[at].offsets.assign(sequences.data(), sequences.data() + count);
+    sequences = sequences.subspan(count);
+  }
+}
+
+const SequenceSpan* SequenceSet::SpanFrom(uint64_t sequence) const {
+  if (folded_ == nullptr || folded_->spans.back().last() < sequence) return nullptr;
+  return &*std::ranges::lower_bound(folded_->spans, sequence, {}, &SequenceSpan::last);
+}
+
 uint64_t SequenceSet::LastUpTo(uint64_t up_to) const {
-  if (size_ == 0 || up_to < first()) return 0;
-  if (up_to >= last()) return last();
+  const uint64_t listed = LastListedUpTo(up_to);
+  if (folded_ == nullptr || listed > folded_->spans.back().first) return listed;
+  const auto behind = std::ranges::upper_bound(folded_->spans, up_to, {}, &SequenceSpan::last);
+  return behind == folded_->spans.begin() ? listed : std::max(listed, behind[-1].last());
+}
+
+uint64_t SequenceSet::CountFrom(uint64_t from) const {
+  const SequenceSpan* const at = SpanFrom(from);
+  if (at == nullptr) return CountListedFrom(from);
+  const auto sum = [](const SequenceSpan* span, const SequenceSpan* behind) {
+    uint64_t count = 0;
+    for (; span != behind; ++span) count += span->messages;
+    return count;
+  };
+  const SequenceSpan* const begin = folded_->spans.data();
+  const SequenceSpan* const end = begin + folded_->spans.size();
+  return CountListedFrom(from) +
+         (at - begin < end - at ? folded_->messages - sum(begin, at) : sum(at, end));
+}
+
+uint64_t SequenceSet::LastListedUpTo(uint64_t up_to) const {
+  if (size_ == 0 || up_to < chunks_[head_].first()) return 0;
+  if (up_to >= chunks_.back().last()) return chunks_.back().last();
   const size_t at = ChunkFrom(up_to + 1);
   const size_t behind = chunks_[at].IndexFrom(up_to + 1);
   return behind == 0 ? chunks_[at - 1].last() : chunks_[at].base + chunks_[at].offsets[behind - 1];
 }
 
-uint64_t SequenceSet::CountFrom(uint64_t from) const {
+uint64_t SequenceSet::CountListedFrom(uint64_t from) const {
   const size_t at = ChunkFrom(from);
   if (at == chunks_.size()) return 0;
   const auto sum = [&](size_t begin, size_t end) {
@@ -72,13 +153,17 @@ uint64_t SequenceSet::CountFrom(uint64_t from) const {
          chunks_[at].IndexFrom(from);
 }
 
-void SequenceSet::ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
-  for (size_t at = ChunkFrom(from); at < chunks_.size(); ++at) {
+uint64_t SequenceSet::ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
+  const SequenceSpan* const span = SpanFrom(from);
+  const uint64_t end = span == nullptr ? UINT64_MAX : span->first;
+  for (size_t at = ChunkFrom(from); at < chunks_.size() && chunks_[at].first() < end; ++at) {
     const Chunk& chunk = chunks_[at];
     for (size_t i = chunk.IndexFrom(from); i < chunk.offsets.size(); ++i) {
-      if (!each(chunk.base + chunk.offsets[i])) return;
+      if (chunk.base + chunk.offsets[i] > end) break;
+      if (!each(chunk.base + chunk.offsets[i])) return 0;
     }
   }
+  return span != nullptr && each(end) ? end : 0;
 }
 
 }  // namespace martlet::store

@@ -21,16 +21,20 @@ class [[gnu::packed]] Subject {
   uint64_t first() const { return many_ ? held_.set->first() : held_.only; }
   uint64_t last() const { return many_ ? held_.set->last() : held_.only; }
 
+  // See SequenceSet. LogSearch gives exact answers.
+  const SequenceSpan* SpanFrom(uint64_t sequence) const {
+    return many_ ? held_.set->SpanFrom(sequence) : nullptr;
+  }
   uint64_t LastUpTo(uint64_t up_to) const {
     return many_ ? held_.set->LastUpTo(up_to) : held_.only <= up_to ? held_.only : 0;
   }
   uint64_t CountFrom(uint64_t from) const {
     return many_ ? held_.set->CountFrom(from) : held_.only >= from ? 1 : 0;
   }
-  /// In order, until `each` returns false.
-  void ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
+  uint64_t ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const {
     if (many_) return held_.set->ForEachFrom(from, each);
     if (held_.only >= from) each(held_.only);
+    return 0;
   }
 
  private:

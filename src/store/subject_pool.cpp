@@ -95,20 +95,27 @@ void SubjectPool::ForEach(absl::FunctionRef<void(uint32_t id)> visit) const {
   }
 }
 
-void SubjectPool::AddMessage(uint32_t id, uint64_t sequence) {
+SequenceSet& SubjectPool::SetOf(uint32_t id) {
   Subject& subject = At(id);
   if (subject.many_ == 0) {
     const uint64_t only = subject.held_.only;
-    if (only == 0) {
-      subject.held_.only = sequence;
-      return;
-    }
     subject.held_.set = new SequenceSet;
     subject.many_ = 1;
-    subject.held_.set->Append(only);
+    if (only != 0) subject.held_.set->Append(only);
     ++sets_;
   }
-  subject.held_.set->Append(sequence);
+  return *subject.held_.set;
+}
+
+void SubjectPool::AddMessage(uint32_t id, uint64_t sequence) {
+  Subject& subject = At(id);
+  if (subject.many_ != 0) {
+    subject.held_.set->Append(sequence);
+  } else if (subject.held_.only == 0) {
+    subject.held_.only = sequence;
+  } else {
+    SetOf(id).Append(sequence);
+  }
 }
 
 void SubjectPool::RemoveMessage(uint32_t id, uint64_t sequence) {

@@ -33,6 +33,8 @@ class SubjectPool {
   void Clear();
   void ForEach(absl::FunctionRef<void(uint32_t id)> visit) const;
 
+  /// Makes one if needed. It must have two messages afterwards.
+  SequenceSet& SetOf(uint32_t id);
   void AddMessage(uint32_t id, uint64_t sequence);
   /// REQUIRES: it has another message.
   void RemoveMessage(uint32_t id, uint64_t sequence);

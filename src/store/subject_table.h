@@ -27,6 +27,7 @@ class SubjectTable {
   SubjectTable(const SubjectTable&) = delete;
   SubjectTable& operator=(const SubjectTable&) = delete;
 
+  size_t size() const { return size_; }
   /// Returns the id, which is new in the pool if the text is.
   uint32_t FindOrAdd(std::string_view text);
   /// REQUIRES: it is in the table, and still in the pool.

@@ -29,9 +29,13 @@ class Subjects {
   Subjects(const Subjects&) = delete;
   Subjects& operator=(const Subjects&) = delete;
 
-  size_t size() const { return by_text_.size(); }
+  size_t size() const { return loading_ != nullptr ? loading_->size() : by_text_.size(); }
   const Subject& operator[](uint32_t id) const { return pool_[id]; }
   const Subject* Find(std::string_view text) const;
+  /// 0: there is none.
+  uint32_t IdOf(std::string_view text) const { return Find(text) == nullptr ? 0 : latest_; }
+  /// For folding and unfolding.
+  SequenceSet& SetOf(uint32_t id) { return pool_.SetOf(id); }
 
   /// Adds the newest message, and its subject if that is new. Returns the subject's id.
   uint32_t AddMessage(std::string_view text, uint64_t sequence);
@@ -41,10 +45,12 @@ class Subjects {
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();
 
-  /// Between these two, messages are added much faster, but size() and the searches miss their
-  /// subjects. On a fiber, EndLoad() yields. REQUIRES: there is no subject yet.
+  /// Between these two, messages are added much faster, but the searches miss their subjects.
+  /// On a fiber, EndLoad() yields. REQUIRES: there is no subject yet.
   void BeginLoad() { loading_ = std::make_unique<SubjectTable>(pool_); }
   void EndLoad();
+  /// While it loads: the id of a subject, which must get messages next if it is new.
+  uint32_t FindOrAdd(std::string_view text) { return loading_->FindOrAdd(text); }
   /// While it loads: a message with this subject will be added soon.
   void Prefetch(std::string_view text) const { loading_->Prefetch(text); }
 

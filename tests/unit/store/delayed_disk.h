@@ -36,6 +36,9 @@ class DelayedDisk final : public Disk {
     return file == nullptr ? nullptr : std::make_unique<OpenFile>(*this, path, std::move(file));
   }
   bool IsMissing(const std::string& path) override { return At(path).IsMissing(path); }
+  std::vector<uint64_t> Versions(const std::vector<std::string>& paths) override {
+    return At(".").Versions(paths);
+  }
   bool MakeDirectory(const std::string& path) override { return At(path).MakeDirectory(path); }
   bool SyncDirectory(const std::string& path) override { return At(path).SyncDirectory(path); }
   bool Rename(const std::string& from, const std::string& to) override {

@@ -42,12 +42,14 @@ class SimulatedDisk final : public Disk {
   bool is_dead() const { return calls_left_ == 0; }
   int64_t calls() const { return calls_; }
   int64_t syncs() const { return syncs_; }
+  uint64_t read() const { return read_; }
   uint64_t written() const { return written_; }
 
   /// Replaces all files by copies of those of another disk, synced or not as they are there.
   void CopyFiles(const SimulatedDisk& other) {
     Kill();
     names_ = other.names_;
+    version_ = other.version_;
     for (auto& [path, name] : names_) {
       const bool same = name.now == name.synced;
       if (name.now != nullptr) name.now = std::make_shared<Content>(*name.now);
@@ -120,6 +122,15 @@ class SimulatedDisk final : public Disk {
     }
     return true;
   }
+  // Neither a crash nor damage changes a version, except through the size.
+  std::vector<uint64_t> Versions(const std::vector<std::string>& paths) override {
+    std::vector<uint64_t> versions;
+    for (const std::string& path : paths) {
+      const Content* const content = Fails(path) ? nullptr : names_[path].now.get();
+      versions.push_back(content == nullptr ? 0 : content->version << 32U | content->text.size());
+    }
+    return versions;
+  }
   // As late as it may be.
   void StartSync(std::vector<std::string> paths) override { background_ = std::move(paths); }
   bool FinishSync() override {
@@ -189,6 +200,7 @@ class SimulatedDisk final : public Disk {
     std::string text;
     std::string synced;
     std::vector<std::pair<size_t, std::string>> writes;  // since then
+    uint64_t version = 0;
 
     void Crash(const std::function<bool()>& keeps) {
       text = std::move(synced);
@@ -222,6 +234,7 @@ class SimulatedDisk final : public Disk {
       const uint64_t end = offset + bytes.size();
       if (end - std::min<uint64_t>(end, content_->text.size()) > disk_.FreeBytes()) return false;
       Content::Put(content_->text, offset, bytes);
+      if (!bytes.empty()) content_->version = ++disk_.version_;
       disk_.written_ += bytes.size();
       content_->writes.emplace_back(offset, bytes);
       return true;
@@ -229,6 +242,7 @@ class SimulatedDisk final : public Disk {
     bool Read(uint64_t offset, size_t bytes, std::string& out) override {
       if (disk_.Fails(path_)) return false;
       out = offset < content_->text.size() ? content_->text.substr(offset, bytes) : "";
+      disk_.read_ += out.size();
       return disk_.opens_;
     }
     bool Sync() override {
@@ -266,6 +280,8 @@ class SimulatedDisk final : public Disk {
   int64_t once_at_ = -1;
   int64_t syncs_ = 0;
   uint64_t written_ = 0;
+  uint64_t read_ = 0;
+  uint64_t version_ = 0;
   uint64_t capacity_ = UINT64_MAX;
   bool opens_ = true;
   Fault fault_;

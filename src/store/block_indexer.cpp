@@ -1,0 +1,131 @@
+#include "store/block_indexer.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <absl/container/flat_hash_map.h>
+
+#include "store/block_row.h"
+#include "store/block_summary.h"
+#include "store/record.h"
+
+namespace martlet::store {
+namespace {
+
+constexpr size_t kBlockBytesForIndexByte = 8;
+
+}  // namespace
+
+// Not worth it where messages are hardly larger than what is told of them; nor for a block that was
+// compacted without compression, which a later one could be taken for.
+void BlockIndexer::Summarize(LogBlock& block) {
+  const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
+  std::string begin;
+  if (block.damaged || block.cold != nullptr ||
+      !files_.Load(block.first, begin, 0, RecordBytes({}, {}, {})) ||
+      CheckRecord(begin, files_.seed()) == 0 ||
+      ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
+    return;
+  }
+  BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
+                          .covered = block.written,
+                          .last_sequence = last_sequence,
+                          .last_time_ns = 0,
+                          .entries = {},
+                          .subjects = {},
+                          .saved_bytes = block.saved_bytes};
+  absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
+  size_t subject_bytes = 0;
+  const auto is_worth = [&](size_t entry_bytes) {
+    return subject_bytes + block.messages * entry_bytes <= block.written / kBlockBytesForIndexByte;
+  };
+  summary.entries.reserve(block.messages);
+  for (const LogEntry& entry : block.entries) {
+    if (entry.subject == 0) continue;
+    const uint32_t id = entry.subject >> 1U;
+    const auto [place, is_new] = places.emplace(id, static_cast<uint32_t>(summary.subjects.size()));
+    if (is_new) {
+      summary.subjects.push_back(index_.subjects()[id].text());
+      subject_bytes += summary.subjects.back().size();
+      if (!is_worth(BlockSummary::kCompactEntryBytes)) return;
+    }
+    summary.entries.push_back(
+        {.sequence = entry.sequence,
+         .offset = entry.offset,
+         .bytes = entry.bytes,
+         .subject = place->second << 1U | (entry.subject & LogEntry::kHasHeaders)});
+  }
+  summary.is_compact = !is_worth(sizeof(BlockSummary::Entry));
+  StoredMessage last;
+  if (!summary.entries.empty()) {
+    if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;
+    summary.last_time_ns = last.time_ns;
+  }
+  std::string text = summary.Write(files_.seed());
+  block.summary_checksum = BlockSummary::ChecksumOf(text);
+  files_.SaveSummary(block.first, std::move(text));
+}
+
+// Otherwise the subjects take more memory than the entries, and make paging in slow.
+bool BlockIndexer::IsWorthPaging() const {
+  constexpr uint64_t kMessagesForSubject = 4;
+  return index_.pager().is_enabled() &&
+         index_.state().messages > kMessagesForSubject * index_.subjects().size();
+}
+
+void BlockIndexer::IndexOld(size_t count_max, bool writes) {
+  if (!IsWorthPaging()) return;
+  for (size_t at = blocks_.BlockOf(passed_) + 1; IsOld(at) && count_max > 0; ++at, --count_max) {
+    passed_ = blocks_[at].first;
+    Index(blocks_[at], writes);
+  }
+}
+
+void BlockIndexer::FindOutdated(bool idle) {
+  if (!IsWorthPaging()) return;
+  for (size_t at = 1; IsOld(at); ++at) {
+    LogBlock& block = blocks_[at];
+    if (!block.is_indexed && (std::exchange(block.is_quiet, true) || idle))
+      outdated_.insert(block.first);
+  }
+}
+
+void BlockIndexer::IndexOutdated() {
+  if (outdated_.empty()) return;
+  const size_t at = blocks_.BlockOf(outdated_.extract(outdated_.begin()).value());
+  if (IsOld(at) && IsWorthPaging()) Index(blocks_[at], true);
+}
+
+// A damaged block keeps its entries, and each start reports it.
+void BlockIndexer::Index(LogBlock& block, bool writes) {
+  if (block.is_indexed || block.changed || !block.unwritten().empty()) return;
+  const bool is_loaded = index_.pager().PageIn(block);
+  block.is_indexed = writes;
+  if (!is_loaded || block.damaged || block.messages == 0) return;
+  BlockRow row = BlockRow::Of(block, index_.subjects(), blocks_.BlockBytes());
+  if (writes) Save(block, row);
+  index_.pager().PageOut(block, std::move(row));
+}
+
+void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
+  constexpr size_t kSmallBytes = 1024;
+  std::string text = row.Write();
+  if (text.size() > std::max(block.written / kBlockBytesForIndexByte, kSmallBytes) ||
+      !files_.HasRoom()) {
+    return;
+  }
+  // A crash can take pages from a file and leave its version. Only a summary shows a sync.
+  if ((block.summary_checksum == 0 || block.has_marks) && !files_.SyncOne(block.first)) return;
+  block.has_marks = false;
+  if (block.summary_checksum == 0) {
+    Summarize(block);
+    row.summary_checksum = block.summary_checksum;
+    text = row.Write();
+  }
+  block.has_row = true;
+  manifest_.Add(block.first, text);
+}
+
+}  // namespace martlet::store

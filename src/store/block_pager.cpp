@@ -1,0 +1,89 @@
+#include "store/block_pager.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "store/block_entries.h"
+
+namespace martlet::store {
+
+bool BlockPager::Load(LogBlock& block) {
+  BlockFiles& files = *blocks_.files();
+  std::optional<BlockEntries> read = ReadEntries(files, block, subjects_);
+  if (read) {
+    for (const auto& [id, sequences] : read->spans)
+      subjects_.SetOf(id).Unfold(block.first, sequences);
+    block.entries = std::move(read->entries);
+    block.cold.reset();
+    ++loads_;
+    block.damaged |= read->has_lost;
+    repairs_ += read->has_lost ? 1 : 0;
+    // The next search for waste then replaces the summary.
+    if (!read->is_from_summary && std::exchange(block.summary_checksum, 0) != 0)
+      block.is_indexed = false;
+    cached_.push_back(block.first);
+    Trim();
+  }
+  files.OnIndexRead(read.has_value());
+  return read.has_value();
+}
+
+void BlockPager::PageOut(LogBlock& block, BlockRow row) {
+  for (const BlockRow::Part& part : row.parts) {
+    if (part.is_span) subjects_.SetOf(part.id).Fold(row.SpanOf(part, block.first));
+  }
+  block.cold = std::make_unique<ColdBlock>(std::move(row.cold));
+  block.FreeEntries();
+  std::erase(cached_, block.first);
+}
+
+void BlockPager::PageOut(LogBlock& block) {
+  PageOut(block, BlockRow::Of(block, subjects_, blocks_.BlockBytes()));
+}
+
+bool BlockPager::IsPaged(const LogBlock& block) const {
+  return block.cold != nullptr || std::ranges::count(cached_, block.first) > 0;
+}
+
+LogBlock* BlockPager::FindCached(uint64_t first) const {
+  LogBlock* const block = blocks_.Find(first);
+  const bool stays = block == nullptr || !is_enabled_ || block->messages == 0 || block->damaged ||
+                     block == &blocks_[0] || block == &blocks_.back();
+  return stays ? nullptr : block;
+}
+
+void BlockPager::Trim() {
+  constexpr size_t kBlocksMin = 4;  // a removal uses its block twice, and others in between
+  constexpr size_t kBlocksMax = 64;
+  constexpr size_t kBlockBytesForEntry = 8;
+  std::erase_if(cached_, [&](uint64_t first) { return FindCached(first) == nullptr; });
+  std::ranges::sort(cached_, {}, [&](uint64_t first) { return blocks_.Find(first)->used_at; });
+  size_t entries = 0;
+  for (const uint64_t first : cached_) entries += blocks_.Find(first)->entries.size();
+  while (cached_.size() > kBlocksMax ||
+         (cached_.size() > kBlocksMin && entries > blocks_.BlockBytes() / kBlockBytesForEntry)) {
+    LogBlock& block = *blocks_.Find(cached_.front());
+    entries -= block.entries.size();
+    PageOut(block);
+  }
+}
+
+size_t BlockPager::CachedBytes() const {
+  size_t entries = 0;
+  for (const uint64_t first : cached_) {
+    const LogBlock* const block = FindCached(first);
+    if (block != nullptr && block->is_indexed) entries += block->entries.size();
+  }
+  return entries * (sizeof(LogEntry) + sizeof(uint32_t));
+}
+
+void BlockPager::DropCache() {
+  for (const uint64_t first : std::vector(cached_)) {
+    LogBlock* const block = FindCached(first);
+    if (block != nullptr && block->is_indexed) PageOut(*block);
+  }
+}
+
+}  // namespace martlet::store

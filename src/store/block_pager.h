@@ -1,0 +1,64 @@
+// Keeps the entries of only a few blocks in memory.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "store/block_row.h"
+#include "store/log_blocks.h"
+#include "store/subjects.h"
+
+namespace martlet::store {
+
+/// A block that is paged out has a ColdBlock in the place of its entries, and its frequent subjects
+/// have spans in the place of their sequences. Paging in undoes both, so that removals and
+/// compactions know nothing of cold blocks.
+///
+/// Ownership: borrows the blocks and the subjects, and adds or removes none of either.
+/// Thread:    one.
+/// Bound:     of the blocks that were paged in, the first of the log stays, and others with as many
+///            entries as eight full ones.
+class BlockPager {
+ public:
+  BlockPager(LogBlocks& blocks, Subjects& subjects) : blocks_(blocks), subjects_(subjects) {}
+
+  bool is_enabled() const { return is_enabled_; }
+  /// Otherwise no further block is paged out.
+  void set_enabled(bool is_enabled) { is_enabled_ = is_enabled; }
+
+  /// It may suspend, and page out blocks that were not used lately. False: a read error.
+  bool PageIn(LogBlock& block) {
+    block.used_at = ++uses_;
+    return block.cold == nullptr || Load(block);
+  }
+  /// REQUIRES: the row is that of the block, whose file has all its messages.
+  void PageOut(LogBlock& block, BlockRow row);
+  /// Whether the block is cold, or a PageIn() of others may make it so.
+  bool IsPaged(const LogBlock& block) const;
+
+  /// What DropCache() would free. Blocks with recent removals stay, since more will follow.
+  size_t CachedBytes() const;
+  void DropCache();
+
+  uint64_t loads() const { return loads_; }
+  /// How many of them have found messages lost, and had to guess their subjects.
+  uint64_t repairs() const { return repairs_; }
+
+ private:
+  bool Load(LogBlock& block);
+  /// Null if the block has gone or must keep its entries.
+  LogBlock* FindCached(uint64_t first) const;
+  void PageOut(LogBlock& block);
+  void Trim();
+
+  LogBlocks& blocks_;
+  Subjects& subjects_;
+  std::vector<uint64_t> cached_;
+  uint64_t uses_ = 0;
+  uint64_t loads_ = 0;
+  uint64_t repairs_ = 0;
+  bool is_enabled_ = true;
+};
+
+}  // namespace martlet::store
