@@ -167,6 +167,12 @@ void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
   SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, headers_, body_}, answer);
 }
 
+void DeferredAnswer::Fail(const ApiError& error) const {
+  ApiAnswer answer(type_);
+  answer.Fail(error);
+  SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, headers_, body_}, answer);
+}
+
 ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {
   json_.BeginObject();
   json_.Member("type",

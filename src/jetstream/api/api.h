@@ -84,6 +84,7 @@ class DeferredAnswer {
   DeferredAnswer(const ApiRequest& request, ApiAnswer& answer);
   /// `write` adds the members behind the type.
   void Send(absl::FunctionRef<void(json::Writer&)> write) const;
+  void Fail(const ApiError& error) const;
 
  private:
   Account* account_;

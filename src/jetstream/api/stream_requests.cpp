@@ -367,12 +367,15 @@ void PurgeStream(const ApiRequest& request, ApiAnswer& answer) {
     if (stream->config().deny_purge) {
       return answer.Fail({10110, "stream purge not permitted", 500});
     }
-    PurgeInSlices(*stream, purge, [later = DeferredAnswer(request, answer)](uint64_t purged) {
-      later.Send([&](json::Writer& json) {
-        json.Member("success", true);
-        json.Member("purged", purged);
-      });
-    });
+    PurgeInSlices(
+        *stream, purge,
+        [later = DeferredAnswer(request, answer)](uint64_t purged, const ApiError& error) {
+          if (error) return later.Fail(error);
+          later.Send([&](json::Writer& json) {
+            json.Member("success", true);
+            json.Member("purged", purged);
+          });
+        });
   };
   perform();
   answer.json().Member("purged", 0);
@@ -427,6 +430,8 @@ void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
       return answer.Fail({10057, "no message found", 500});
     }
   }
+  if (stream->log().SubjectOf(wanted.sequence) == nullptr && stream->log().Has(wanted.sequence))
+    return answer.Fail(stream->storage().ReadError());
   if (!wanted.no_erase) stream->Apply(op::Erase{wanted.sequence});
   if (!stream->Remove(wanted.sequence)) {
     return answer.Fail({10043, "sequence " + std::to_string(wanted.sequence) + " not found"});

@@ -126,8 +126,7 @@ void BlockImport::RepeatRemovals(const archive::BlockRecord& record) {
 void BlockImport::KeepNewest(std::string_view subject, uint64_t count) {
   for (;;) {
     const store::Subject* const known = draft_.log().subjects().Find(subject);
-    if (known == nullptr || known->messages() <= count) return;
-    draft_.Remove(known->first());
+    if (known == nullptr || known->messages() <= count || !draft_.Remove(known->first())) return;
   }
 }
 

@@ -29,6 +29,7 @@ StreamDraft::StreamDraft(store::Disk* disk, const std::string& id, StreamConfig 
   log_ = std::make_unique<store::MessageLog>(files_ == nullptr ? nullptr : files_->Blocks(),
                                              std::max<uint64_t>(config_.first_sequence, 1));
   log_->set_compresses(config_.compression == Compression::kS2);
+  log_->set_pages(PagesOldBlocks(config_));
 }
 
 StreamDraft::~StreamDraft() {
@@ -169,12 +170,13 @@ uint64_t StreamDraft::CountWithoutInterest() const {
   uint64_t count = 0;
   const store::SubjectFilter all;
   for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
+    const store::Subject* const subject = log_->SubjectOf(at);
+    if (subject == nullptr) break;  // Finish() fails
     bool has_reader = false;
-    const bool is_unneeded =
-        readers.ForEachMatching(log_->SubjectOf(at)->text(), [&](uint64_t first) {
-          has_reader = true;
-          return at < first;
-        });
+    const bool is_unneeded = readers.ForEachMatching(subject->text(), [&](uint64_t first) {
+      has_reader = true;
+      return at < first;
+    });
     // A work queue keeps messages for consumers that do not exist yet.
     if (config_.retention != Retention::kInterest && !has_reader) continue;
     if (is_unneeded && !delivered.contains(at)) ++count;
@@ -190,7 +192,8 @@ bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
       position->back() = std::min(position->back(), last);
     }
   }
-  if (!log_->Commit(true)) return false;
+  // A removal may have failed.
+  if (log_->read_errors() > 0 || !log_->Commit(true)) return false;
   if (files_ != nullptr) {
     const auto checkpoint = [&](size_t index) {
       return files_->Consumer(StreamFiles::NewConsumerId(std::to_string(index + 1)));

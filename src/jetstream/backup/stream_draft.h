@@ -49,7 +49,7 @@ class StreamDraft {
   /// Adds a message and returns an empty text, or the reason for refusing it. It must follow all
   /// earlier ones; sequences in between count as removed.
   std::string Add(const store::StoredMessage& message);
-  void Remove(uint64_t sequence) { log_->Remove(sequence); }
+  bool Remove(uint64_t sequence) { return log_->Remove(sequence); }
   void RemoveBelow(uint64_t sequence) { log_->RemoveBelow(sequence); }
   /// All up to this sequence were given away.
   void Reach(uint64_t sequence, int64_t time_ns);

@@ -290,6 +290,7 @@ Consumer::Found Consumer::FindNext(NextDelivery& next) {
   if (acks_.FindAgain(next)) return Found::kMessage;
   if (acks_.state().has_again()) return Found::kUnreadable;
   if (acks_.full()) return Found::kBlocked;
+  if (!cursor_.Refresh()) return Found::kUnreadable;
   next = {};
   if (queue_ != nullptr && queue_->order() != nullptr) [[unlikely]]
     return queue_->order()->FindNext(queue_->settings().window, next);

@@ -134,6 +134,10 @@ class Consumer {
   void FollowPurges();
   /// Whether an interest stream has to keep the message for it.
   bool Needs(uint64_t sequence, std::string_view subject) const;
+  /// From here on it Needs() each message of its filter.
+  uint64_t needs_all_from() const {
+    return std::max(cursor_.next(), acks_.state().floor().stream + 1);
+  }
   /// Subscriptions of clients have changed.
   void CheckInterest();
   /// The same, soon.

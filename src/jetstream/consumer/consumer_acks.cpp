@@ -156,8 +156,9 @@ uint64_t ConsumerAcks::FirstOpen() const {
 
 bool ConsumerAcks::HasStrays() const {
   const auto is_stray = [&](const auto& one) {
-    const store::Subject* const subject = consumer_.stream().log().SubjectOf(one.first);
-    return subject != nullptr && !cursor_.filter().Matches(subject->text());
+    const store::MessageLog& log = consumer_.stream().log();
+    const store::Subject* const subject = log.SubjectOf(one.first);
+    return subject == nullptr ? log.Has(one.first) : !cursor_.filter().Matches(subject->text());
   };
   return std::any_of(state_.pending().begin(), state_.pending().end(), is_stray) ||
          std::any_of(state_.redeliveries().begin(), state_.redeliveries().end(), is_stray);

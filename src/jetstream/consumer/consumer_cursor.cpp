@@ -129,17 +129,22 @@ void ConsumerCursor::OnEmptied() {
   Recount();
 }
 
+bool ConsumerCursor::MayWant(uint64_t sequence) const {
+  const store::Subject* const subject = filter_.all() ? nullptr : log_.SubjectOf(sequence);
+  return subject == nullptr ? log_.Has(sequence) : filter_.Matches(subject->text());
+}
+
 // Finds what is left to deliver after the stream or the filters have changed.
 void ConsumerCursor::Recount(const store::CountRequest* known) {
   ahead_.clear();
-  std::erase_if(selected_, [&](uint64_t sequence) {
-    const store::Subject* const subject = log_.SubjectOf(sequence);
-    return subject == nullptr || !filter_.Matches(subject->text());
-  });
+  const store::ReadCheck reads(log_);
+  repairs_ = log_.pager().repairs();
+  std::erase_if(selected_, [&](uint64_t sequence) { return !MayWant(sequence); });
   if (selected_.empty()) next_ = std::max(next_, resume_);
   const uint64_t from = selected_.empty() ? next_ : resume_;
   const bool is_known = known != nullptr && known->from == from;
   undelivered_ = selected_.size() + (is_known ? known->count : log_.Count(filter_, from));
+  is_estimate_ = reads.failed();
 }
 
 }  // namespace martlet::jetstream

@@ -18,7 +18,8 @@ namespace martlet::jetstream {
 ///
 /// Ownership:  its consumer's.
 /// Thread:     that of the engine.
-/// Invariants: undelivered() is exact if each change of the log is reported.
+/// Invariants: undelivered() is exact if each change of the log is reported. After a read error it
+///             may be too high, until Refresh().
 class ConsumerCursor {
  public:
   /// Call Start() or Restore() next.
@@ -34,6 +35,14 @@ class ConsumerCursor {
   uint64_t next_selected() const { return selected_.back(); }
   /// The first message from next() on that matches the filter, or 0.
   uint64_t NextMatch();
+  /// Whether the message is there, and matches the filter or cannot be read.
+  bool MayWant(uint64_t sequence) const;
+  /// Counts again after a read error or a repair of the log. False: the disk still refuses.
+  bool Refresh() {
+    if (is_estimate_ || repairs_ != log_.pager().repairs()) [[unlikely]]
+      Recount();
+    return !is_estimate_;
+  }
 
   /// Begins where the deliver policy says.
   void Start(const ConsumerConfig& config);
@@ -86,6 +95,8 @@ class ConsumerCursor {
   store::SubjectFilter filter_;
   uint64_t next_ = 1;
   uint64_t undelivered_ = 0;
+  uint64_t repairs_ = log_.pager().repairs();
+  bool is_estimate_ = false;
   // Both have the last message first. Removed ones stay until they come to the back.
   std::vector<uint64_t> ahead_;     // the next matches, because a search for many is cheaper
   std::vector<uint64_t> selected_;  // to be delivered before all others

@@ -27,15 +27,17 @@ class Backlogs {
 
   void Add(const ConsumerRecord& record) { requests_.push_back(ConsumerCursor::BacklogOf(record)); }
   void Count() { stream_.context().steps += store::CountEach(stream_.log(), requests_); }
-  /// In the order of Add(). Null if restoring an earlier consumer has changed the log.
+  /// In the order of Add(). Null if restoring an earlier consumer has changed the log, or after
+  /// a read error.
   const store::CountRequest* Next() {
     const store::CountRequest& next = requests_[taken_++];
-    return counted_.Match(stream_.log().state()) ? &next : nullptr;
+    return counted_.Match(stream_.log().state()) && !reads_.failed() ? &next : nullptr;
   }
 
  private:
   Stream& stream_;
   const LogTotals counted_;
+  const store::ReadCheck reads_{stream_.log()};
   std::vector<store::CountRequest> requests_;
   size_t taken_ = 0;
 };
@@ -76,6 +78,15 @@ bool ConsumerSet::IsNeeded(uint64_t sequence, std::string_view subject) const {
   return index_.AnyWanting(subject, context_.steps, [&](const Consumer& consumer) {
     return consumer.Needs(sequence, subject);
   });
+}
+
+uint64_t ConsumerSet::AllNeededFrom(std::string_view subject) const {
+  uint64_t from = UINT64_MAX;
+  ForEachWanting(subject, [&](const Consumer& consumer) {
+    if (consumer.filter().Matches(subject)) from = std::min(from, consumer.needs_all_from());
+    return true;
+  });
+  return from;
 }
 
 std::string ConsumerSet::Violating(const ConsumerLimits& limits) const {
@@ -270,7 +281,7 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config,
     checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
   }
   stream_.jobs().FinishForConsumers();
-  const store::ReadCheck reads(stream_.log());  // of the search for a start time
+  const store::ReadCheck reads(stream_.log());  // of the search for its start
   taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
   (void)taken->SetFeatures(features);  // only held or pending messages can prevent it
   if (!reads.failed() && SaveNew(*taken)) return {};

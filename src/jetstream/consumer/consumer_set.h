@@ -46,6 +46,8 @@ class ConsumerSet {
   bool HasInterest(std::string_view subject) const;
   /// Whether any consumer Needs() the message.
   bool IsNeeded(uint64_t sequence, std::string_view subject) const;
+  /// From here on each message of the subject is needed. UINT64_MAX: no filter matches.
+  uint64_t AllNeededFrom(std::string_view subject) const;
   /// Visits the consumers that must hear of a message on this subject, until `visit` returns false.
   /// Returns false if it was stopped. `visit` must not come back here.
   template <class Visit>

@@ -47,14 +47,10 @@ void OrderedDelivery::Restore(const QueueRecord& record) {
     if (sequence < cursor_.next())
       SetLease(sequence, {static_cast<uint64_t>(record.leases[at + 1]), record.leases[at + 2]});
   }
-  const store::MessageLog& log = consumer_.stream().log();
   ReadKeyList(record.keys, [&](uint64_t sequence, KeyHash key) {
     if (acks_.state().IsPending(sequence) || leases_.contains(sequence))
       return keys_.AddOut(sequence, key);
-    const store::Subject* const subject = log.SubjectOf(sequence);
-    if (sequence < cursor_.next() && subject != nullptr &&
-        cursor_.filter().Matches(subject->text()))
-      keys_.AddHeld(sequence, key);
+    if (sequence < cursor_.next() && cursor_.MayWant(sequence)) keys_.AddHeld(sequence, key);
   });
   if (keys_.held() > 0) WantSurvey();
 }
@@ -103,14 +99,20 @@ FoundDelivery OrderedDelivery::FindNext(size_t window, NextDelivery& next) {
       sequence = cursor_.has_selected() ? cursor_.next_selected() : cursor_.NextMatch();
       if (stream.IsHidden(sequence)) return FoundDelivery::kNothing;
       next.key = HashOfKey(KeyText(sequence, is_unreadable));
-      if (keys_.IsBusy(next.key)) {
+      if (!is_unreadable && keys_.IsBusy(next.key)) {
         cursor_.Advance(sequence);
         keys_.AddHeld(sequence, next.key);
         NoteChanged(sequence);
         continue;
       }
     }
-    if (!is_unreadable && stream.log().Read(sequence, next.message)) return FoundDelivery::kMessage;
+    if (is_unreadable && !rule_.reads_headers()) return FoundDelivery::kUnreadable;
+    if (!is_unreadable && stream.log().Read(sequence, next.message)) {
+      if (!next.was_held || cursor_.filter().Matches(next.message.subject))
+        return FoundDelivery::kMessage;
+      OnEnded(sequence);  // it could not be read when the filter changed
+      continue;
+    }
     if (!stream.DropDamaged(sequence)) return FoundDelivery::kUnreadable;
   }
   consumer_.ContinueDelivery();
@@ -168,11 +170,9 @@ void OrderedDelivery::OnEmptied() {
 }
 
 void OrderedDelivery::OnNewFilter() {
-  const store::MessageLog& log = consumer_.stream().log();
   std::vector<uint64_t> unwanted;
   keys_.table().ForEach([&](uint64_t sequence, KeyHash /*key*/) {
-    if (!keys_.IsOut(sequence) && !cursor_.filter().Matches(log.SubjectOf(sequence)->text()))
-      unwanted.push_back(sequence);
+    if (!keys_.IsOut(sequence) && !cursor_.MayWant(sequence)) unwanted.push_back(sequence);
   });
   for (const uint64_t sequence : unwanted) OnEnded(sequence);
 }

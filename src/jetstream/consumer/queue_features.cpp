@@ -95,8 +95,10 @@ bool QueueFeatures::OnTerminated(uint64_t sequence, std::string_view text) {
 }
 
 bool QueueFeatures::Bury(uint64_t sequence, std::string reason) {
-  const store::Subject* const subject = consumer_.stream().log().SubjectOf(sequence);
-  if (subject == nullptr || subject->text().starts_with(kDeadLetterPrefix)) return false;
+  const store::MessageLog& log = consumer_.stream().log();
+  const store::Subject* const subject = log.SubjectOf(sequence);
+  if (subject == nullptr ? !log.Has(sequence) : subject->text().starts_with(kDeadLetterPrefix))
+    return false;
   letters().Add(sequence, std::move(reason));
   acks_.OnQueueChanged(sequence);
   // Its copy waits for this commit, so that a crash cannot bring the message back to a worker.

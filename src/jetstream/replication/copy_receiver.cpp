@@ -121,7 +121,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   head.revision = replica_.store().head().revision;
   head.meta_group = replica_.store().head().meta_group;
   head.damaged = false;
-  target.Complete(*std::move(copy.rest), copy.ranges);
+  if (!target.Complete(*std::move(copy.rest), copy.ranges)) return replica_.files.NoteDisk(false);
   if (copying_->draft) {
     StreamFiles* const files = target.files();
     if ((copy.index == position.index && !target.has_expected_totals()) ||

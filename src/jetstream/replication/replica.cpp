@@ -166,6 +166,7 @@ void Replica::Follow() {
   if (receiver.to_install()) receiver.Install();
   if (!receiver.is_copying()) {
     ApplyCommitted();
+    if (!store_->is_loaded()) return;
     damage.CheckTotals();
   }
   receiver.Continue();
@@ -195,6 +196,7 @@ void Replica::ApplyCommitted() {
       is_malformed_ = true;
       Report(base::LogLevel::kError, Unfitness());
     }
+    if (!store_->is_loaded()) files.NoteDisk(false);
     if (store_->head().config_version != config_version) List();
     if (store_->TakeErased()) cluster_.node().DrainLogSoon();
     if (!leads() && store_->wants_write()) files.NoteDisk(store_->Write());

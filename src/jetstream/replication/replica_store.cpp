@@ -74,9 +74,14 @@ void ReplicaStore::SetLog(std::shared_ptr<store::MessageLog> log) {
   savepoint_.reset();
   log_ = std::move(log);
   if (files_ == nullptr) return;
-  log_->set_compresses(config_.compression == Compression::kS2);
+  ConfigureLog();
   cached_.emplace(context_.engine.cache, context_, *log_);
   log_->set_on_read([this] { context_.engine.cache.Use(*cached_); });
+}
+
+void ReplicaStore::ConfigureLog() {
+  log_->set_compresses(config_.compression == Compression::kS2);
+  log_->set_pages(PagesOldBlocks(config_));
 }
 
 void ReplicaStore::Reach(const LogTotals& totals) {
@@ -94,6 +99,7 @@ bool ReplicaStore::Load() {
   if (!is_loaded_) return false;
   Reach(written_);
   for (const auto& entry : unwritten_) ApplyPart(entry->data, Part::kLog);
+  if (!is_loaded_) return false;
   (void)log_->FirstTime();
   log_->DropCache();
   return true;
@@ -145,10 +151,13 @@ void ReplicaStore::OnOperation(const Operation& operation) {
                                                             : part_ == Part::kAllButLog) {
     return;
   }
+  if (!is_loaded_ && !std::holds_alternative<op::SourcePosition>(operation)) return;
   ++context_.steps;
   slice_->YieldIfUsed();
   if (append != nullptr) return AppendBehindGap(append->message, *log_);
+  const store::ReadCheck reads(*log_);
   std::visit(OperationTarget(*log_, positions_), operation);
+  if (reads.failed()) is_loaded_ = false;  // Load() applies the entry again
 }
 
 void ReplicaStore::OnConfig(uint64_t version, StreamConfig&& config) {
@@ -157,7 +166,7 @@ void ReplicaStore::OnConfig(uint64_t version, StreamConfig&& config) {
   config.name = context_.name;
   config.storage = config_.storage;
   config_ = std::move(config);
-  log_->set_compresses(config_.compression == Compression::kS2);
+  ConfigureLog();
 }
 
 void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
@@ -228,6 +237,7 @@ bool ReplicaStore::CommitSavepoint() {
 
 bool ReplicaStore::CommitLog(bool sync) {
   if (files_ == nullptr) return true;
+  if (!is_loaded_) return false;
   CHECK(!has_uncommitted());
   savepoint_.reset();
   proposed_bytes_ = 0;
@@ -305,32 +315,34 @@ bool ReplicaStore::AddCopied(std::string_view messages) {
   return is_valid;
 }
 
-void ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
-  rest.config.storage = config_.storage;
-  SetRest(std::move(rest));
-  log_->set_compresses(config_.compression == Compression::kS2);
-  Reach(head_.totals);
+bool ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
   Slice slice(context_);
   uint64_t from = 1;
   for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
-    RemoveRange(std::exchange(from, ranges[i + 1] + 1), ranges[i], slice);
+    if (!RemoveRange(std::exchange(from, ranges[i + 1] + 1), ranges[i], slice)) return false;
   }
-  RemoveRange(from, UINT64_MAX, slice);
+  if (!RemoveRange(from, UINT64_MAX, slice)) return false;
+  rest.config.storage = config_.storage;
+  SetRest(std::move(rest));
+  ConfigureLog();
+  Reach(head_.totals);
+  return true;
 }
 
 void ReplicaStore::DropBelow(uint64_t sequence) {
   Slice slice(context_);
-  RemoveRange(1, sequence, slice);
+  (void)RemoveRange(1, sequence, slice);  // or Complete() does the rest
   head_.totals = LogTotals::Of(log_->state());
 }
 
-void ReplicaStore::RemoveRange(uint64_t from, uint64_t end, Slice& slice) {
+bool ReplicaStore::RemoveRange(uint64_t from, uint64_t end, Slice& slice) {
   const store::SubjectFilter all;
   for (uint64_t at = log_->Next(all, from); at != 0 && at < end; at = log_->Next(all, at + 1)) {
-    log_->Remove(at);
+    if (!log_->Remove(at)) return false;
     ++context_.steps;
     slice.YieldIfUsed();
   }
+  return true;
 }
 
 std::vector<uint64_t> ReplicaStore::Ranges() const {

@@ -67,7 +67,8 @@ class ReplicaStore final : private EntryReader {
   StreamRecord Record() const;
   /// Of the entries that it has applied in this run.
   RecentIds& recent_ids() { return recent_ids_; }
-  /// False after a failed Load() or RollBack(); only Load() may be called then.
+  /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
+  /// called then.
   bool is_loaded() const { return is_loaded_; }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
@@ -114,7 +115,7 @@ class ReplicaStore final : private EntryReader {
   /// For a copy of the leader's state: messages, and at last all else. The first returns false if
   /// they are malformed.
   bool AddCopied(std::string_view messages);
-  void Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
+  bool Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
   /// Before a copy: removes what later entries have removed. REQUIRES: has_expected_totals().
   void DropBelow(uint64_t sequence);
   /// The ranges of the messages that exist, for Complete().
@@ -148,8 +149,9 @@ class ReplicaStore final : private EntryReader {
   void SetRest(StreamRecord record);
   std::shared_ptr<store::MessageLog> NewLog() const;
   void SetLog(std::shared_ptr<store::MessageLog> log);
+  void ConfigureLog();
   void Reach(const LogTotals& totals);
-  void RemoveRange(uint64_t from, uint64_t end, Slice& slice);
+  bool RemoveRange(uint64_t from, uint64_t end, Slice& slice);
   void RebuildInMemory();
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.

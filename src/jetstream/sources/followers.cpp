@@ -124,9 +124,10 @@ void Followers::Read(FetchRequest& request, FetchReply& reply) {
   Slice slice(context_);
   while (request.next <= end && reply.messages < kMessagesMax && reply.records.size() < kBytesMax) {
     slice.YieldIfUsed();
+    const store::ReadCheck reads(log);
     const uint64_t at = log.Next(request.filter, request.next);
     store::StoredMessage message;
-    if (at == 0 || at > end) {
+    if ((at == 0 && !reads.failed()) || at > end) {
       request.next = end + 1;
     } else if (log.Read(at, message)) {
       context_.steps += StepsFor(message.body.size());
@@ -134,7 +135,7 @@ void Followers::Read(FetchRequest& request, FetchReply& reply) {
       if (expiry.TimeOf(message) <= now) continue;
       store::AppendRecord(message, std::nullopt, reply.records);
       ++reply.messages;
-    } else if (log.read_refused()) {
+    } else if (at == 0 || log.read_refused()) {
       if (reply.messages == 0) reply.error = origin.storage().ReadError();
       break;
     } else if (!origin.DropDamaged(at)) {

@@ -142,8 +142,7 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
   // Only now is it known which messages are needed.
-  retention_.EnforceAllLimits(true);
-  if (config_.retention != Retention::kLimits) retention_.DropUnneeded({}, 1);
+  retention_.CatchUp();
   // A replica goes on in its next turns: clients wait for it, and each turn is one entry of its
   // log.
   if (!context_.commits->has_log()) jobs_.Finish();
@@ -249,10 +248,12 @@ bool Stream::DropDamaged(uint64_t sequence) {
   return true;
 }
 
-void Stream::PurgeOne(uint64_t sequence) {
-  const std::string_view subject = log_.SubjectOf(sequence)->text();
-  consumers_.OnPurging(sequence, subject);
-  Erase(sequence, subject, true);
+bool Stream::PurgeOne(uint64_t sequence) {
+  const store::Subject* const subject = log_.SubjectOf(sequence);
+  if (subject == nullptr) return false;
+  consumers_.OnPurging(sequence, subject->text());
+  Erase(sequence, subject->text(), true);
+  return true;
 }
 
 bool Stream::PurgeAll() {

@@ -137,7 +137,7 @@ class Stream {
   bool DropDamaged(uint64_t sequence);
   /// For StreamPurge: each removal, or that of all messages, and then the end of a series. Unlike
   /// Remove() they tell no client of a pending message.
-  void PurgeOne(uint64_t sequence);
+  bool PurgeOne(uint64_t sequence);
   /// Returns false, and does nothing, if a backup or an undo needs to see each message.
   bool PurgeAll();
   void EndPurge();

@@ -12,7 +12,7 @@ namespace {
 
 class PurgeJob final : public StreamJob {
  public:
-  PurgeJob(Stream& stream, const PurgeRequest& request, std::function<void(uint64_t)> done)
+  PurgeJob(Stream& stream, const PurgeRequest& request, OnPurged done)
       : stream_(stream),
         log_(stream.log()),
         filter_({request.filter}),
@@ -24,13 +24,15 @@ class PurgeJob final : public StreamJob {
 
   bool Continue(const Slice& slice) override {
     const uint64_t before = log_.state().messages;
-    const bool finished = SkipKept(slice) && Remove(slice);
+    const store::ReadCheck reads(log_);
+    const bool finished = (SkipKept(slice) && Remove(slice)) || reads.failed();
     if (log_.state().messages < before) stream_.EndPurge();
     purged_ += before - log_.state().messages;
-    if (finished && done_) done_(purged_);
+    if (finished && done_)
+      done_(purged_, reads.failed() ? stream_.storage().ReadError() : ApiError());
     return finished;
   }
-  void Cancel() override { done_(purged_); }
+  void Cancel() override { done_(purged_, {}); }
 
  private:
   // Moves the end in front of the messages to keep. Both return false if the slice was too short.
@@ -56,7 +58,7 @@ class PurgeJob final : public StreamJob {
       for (const uint64_t sequence : found) {
         if (sequence >= end_) return true;
         if (!slice.has_room()) return false;
-        stream_.PurgeOne(sequence);
+        if (!stream_.PurgeOne(sequence)) return true;
         next_ = sequence + 1;
       }
       if (found.size() < kBatch) break;
@@ -72,13 +74,12 @@ class PurgeJob final : public StreamJob {
   uint64_t end_;
   uint64_t keep_;
   uint64_t purged_ = 0;
-  const std::function<void(uint64_t)> done_;
+  const OnPurged done_;
 };
 
 }  // namespace
 
-void PurgeInSlices(Stream& stream, const PurgeRequest& request,
-                   std::function<void(uint64_t)> done) {
+void PurgeInSlices(Stream& stream, const PurgeRequest& request, OnPurged done) {
   stream.jobs().Start(std::make_unique<PurgeJob>(stream, request, std::move(done)));
 }
 

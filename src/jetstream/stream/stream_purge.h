@@ -5,6 +5,8 @@
 #include <functional>
 #include <string>
 
+#include "jetstream/api_error.h"
+
 namespace martlet::jetstream {
 
 class Stream;
@@ -24,9 +26,12 @@ struct PurgeRequest {
   }
 };
 
-/// As a job of the stream, which leaves later messages alone. `done` gets the number of removed
-/// messages, perhaps before this returns. It is not called if the stream is closed first.
-void PurgeInSlices(Stream& stream, const PurgeRequest& request, std::function<void(uint64_t)> done);
+/// With the number of removed messages, and the read error that has stopped the purge, if any.
+using OnPurged = std::function<void(uint64_t, const ApiError&)>;
+
+/// As a job of the stream, which leaves later messages alone. `done` may be called before this
+/// returns. It is not called if the stream is closed first.
+void PurgeInSlices(Stream& stream, const PurgeRequest& request, OnPurged done);
 
 /// For a purge that has to be committed together with the message that asks for it.
 void PurgeNow(Stream& stream, const PurgeRequest& request);

@@ -1,5 +1,6 @@
 #include "jetstream/stream/stream_retention.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -15,9 +16,10 @@ class StreamRetention::LimitsJob final : public StreamJob {
   LimitsJob(StreamRetention& owner, bool per_subject) : owner_(owner), per_subject_(per_subject) {}
 
   bool Continue(const Slice& slice) override {
+    const store::ReadCheck reads(owner_.log_);
     while (slice.has_room()) {
       if (per_subject_) {
-        if (!owner_.RemoveExcessOf(subject_)) per_subject_ = FindSubject(slice);
+        if (!owner_.RemoveExcessOf(subject_)) per_subject_ = !reads.failed() && FindSubject(slice);
       } else if (!owner_.RemoveExcess()) {
         --owner_.limits_jobs_;
         return true;
@@ -54,10 +56,19 @@ class StreamRetention::LimitsJob final : public StreamJob {
 // A work queue keeps what nobody wants yet.
 class StreamRetention::SweepJob final : public StreamJob {
  public:
-  SweepJob(StreamRetention& owner, store::SubjectFilter filter, uint64_t from)
-      : owner_(owner), filter_(std::move(filter)), next_(from) {}
+  SweepJob(StreamRetention& owner, store::SubjectFilter filter, uint64_t from, uint64_t last)
+      : owner_(owner), filter_(std::move(filter)), next_(from), last_(last) {}
 
   bool Continue(const Slice& slice) override {
+    const store::ReadCheck reads(owner_.log_);
+    const bool is_done = Sweep(slice);
+    if (reads.failed()) owner_.OnReadError();
+    return is_done;
+  }
+  bool reads_consumers() const override { return true; }
+
+ private:
+  bool Sweep(const Slice& slice) {
     constexpr size_t kBatch = 1024;
     const store::MessageLog& log = owner_.log_;
     std::vector<uint64_t> found;
@@ -67,8 +78,11 @@ class StreamRetention::SweepJob final : public StreamJob {
         if (sequence > last_) return true;
         if (!slice.has_room()) return false;
         ++owner_.stream_.context().steps;
+        const store::Subject* const subject = log.SubjectOf(sequence);
+        if (subject == nullptr && log.Has(sequence)) return true;
+        if (subject == nullptr) continue;
         if (owner_.config_.retention == Retention::kInterest ||
-            owner_.consumers_.HasInterest(log.SubjectOf(sequence)->text())) {
+            owner_.consumers_.HasInterest(subject->text())) {
           owner_.OnAcknowledged(sequence);
         }
         next_ = sequence + 1;
@@ -76,13 +90,11 @@ class StreamRetention::SweepJob final : public StreamJob {
     } while (found.size() == kBatch);
     return true;
   }
-  bool reads_consumers() const override { return true; }
 
- private:
   StreamRetention& owner_;
   const store::SubjectFilter filter_;
   uint64_t next_;
-  const uint64_t last_ = owner_.log_.state().last_sequence;
+  const uint64_t last_;
 };
 
 StreamRetention::StreamRetention(Stream& stream)
@@ -109,7 +121,7 @@ bool StreamRetention::RemoveExcessOf(std::string_view subject) {
   const store::Subject* const known = log_.subjects().Find(subject);
   return known != nullptr &&
          known->messages() > static_cast<uint64_t>(config_.max_messages_per_subject) &&
-         stream_.Remove(known->first(), false);
+         Remove(known->first());
 }
 
 bool StreamRetention::RemoveExcess() {
@@ -119,18 +131,58 @@ bool StreamRetention::RemoveExcess() {
   const bool is_over =
       (config_.max_messages > 0 && state.messages > static_cast<uint64_t>(config_.max_messages)) ||
       (config_.max_bytes > 0 && state.bytes > static_cast<uint64_t>(config_.max_bytes));
-  return is_over && stream_.Remove(state.first_sequence, false);
+  return is_over && Remove(state.first_sequence);
+}
+
+bool StreamRetention::Remove(uint64_t sequence) {
+  const bool is_removed = stream_.Remove(sequence, false);
+  if (!is_removed) OnReadError();
+  return is_removed;
+}
+
+void StreamRetention::OnReadError() {
+  Context& context = stream_.context();
+  if (!retry_timer_.armed()) context.ArmAt(retry_timer_, context.now() + kReadRetryNs);
 }
 
 void StreamRetention::OnAcknowledged(uint64_t sequence) {
   if (config_.retention == Retention::kLimits) return;
   const store::Subject* const subject = log_.SubjectOf(sequence);
+  if (subject == nullptr && log_.Has(sequence)) OnReadError();
   if (subject != nullptr && !consumers_.IsNeeded(sequence, subject->text()))
     stream_.Remove(sequence, false);
 }
 
-void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from) {
-  stream_.jobs().Start(std::make_unique<SweepJob>(*this, std::move(filter), from));
+void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from, uint64_t last) {
+  last = std::min(last, log_.state().last_sequence);
+  stream_.jobs().Start(std::make_unique<SweepJob>(*this, std::move(filter), from, last));
+}
+
+// What no consumer has reached stays, so the subjects tell which parts of a backlog to look at.
+void StreamRetention::CatchUp() {
+  constexpr uint64_t kMessagesForSubject = 64;
+  constexpr uint64_t kRangesMax = 64;
+  EnforceAllLimits(true);
+  if (config_.retention == Retention::kLimits) return;
+  if (log_.subjects().size() >
+      std::min<uint64_t>(log_.state().messages / kMessagesForSubject, kSliceSteps))
+    return DropUnneeded({}, 1);
+  std::vector<std::pair<uint64_t, uint64_t>> ranges;
+  log_.subjects().ForEachMatching({}, [&](const store::Subject& subject) {
+    const uint64_t end = consumers_.AllNeededFrom(subject.text());
+    if (subject.first() < end && (end != UINT64_MAX || config_.retention == Retention::kInterest))
+      ranges.emplace_back(subject.first(), std::min(subject.last(), end - 1));
+    return true;
+  });
+  std::ranges::sort(ranges);
+  for (size_t at = 0, jobs = 1; at < ranges.size(); ++jobs) {
+    auto [first, last] = ranges[at];
+    for (; at < ranges.size() &&
+           (ranges[at].first <= last + kMessagesForSubject || jobs == kRangesMax);
+         ++at)
+      last = std::max(last, ranges[at].second);
+    DropUnneeded({}, first, last);
+  }
 }
 
 }  // namespace martlet::jetstream

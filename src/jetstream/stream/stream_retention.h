@@ -30,7 +30,9 @@ class StreamRetention {
   /// Removes the message if no consumer needs it, unless the policy is `limits`.
   void OnAcknowledged(uint64_t sequence);
   /// The same for the messages of a filter, as a job.
-  void DropUnneeded(store::SubjectFilter filter, uint64_t from);
+  void DropUnneeded(store::SubjectFilter filter, uint64_t from, uint64_t last = UINT64_MAX);
+  /// Does all removals that a crash, a change of leader or a read error may have left undone.
+  void CatchUp();
 
  private:
   class LimitsJob;
@@ -39,12 +41,15 @@ class StreamRetention {
   /// Both remove the oldest message that is over a limit. False: there is none.
   bool RemoveExcessOf(std::string_view subject);
   bool RemoveExcess();
+  bool Remove(uint64_t sequence);
+  void OnReadError();
 
   Stream& stream_;
   const StreamConfig& config_;
   const store::MessageLog& log_;
   const ConsumerSet& consumers_;
   size_t limits_jobs_ = 0;
+  Timer retry_timer_ = Timer::Bind<&StreamRetention::CatchUp>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -32,8 +32,11 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
 void StreamStorage::Configure() {
   const bool compresses = config_.compression == Compression::kS2;
   log_.set_compresses(compresses);
+  const bool begins_paging = !log_.pager().is_enabled() && PagesOldBlocks(config_);
+  log_.set_pages(PagesOldBlocks(config_));
   // The search for waste finds the blocks that were full before.
-  if (compresses && files_ != nullptr && log_.state().messages > 0) housekeeper_.OnRemoved();
+  if ((compresses || begins_paging) && files_ != nullptr && log_.state().messages > 0)
+    housekeeper_.OnRemoved();
 }
 
 // Only the commit of the request fails for it. Later ones go on, and complete it when they can.
