@@ -1,16 +1,25 @@
 // Says when the process uses nearly all the memory that it may.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 namespace martlet::base {
 
-/// While memory is short, the server refuses new connections and subscriptions, so that those that
-/// exist go on. Pure: the callers measure.
+enum class MemoryLevel : uint8_t {
+  kEnough,
+  kTight,     // caches shrink
+  kShort,     // new work is refused, but for what an operator needs
+  kCritical,  // that too
+};
+
+/// While memory is short, the server refuses new connections, subscriptions and stored messages, so
+/// that those that exist go on. Pure: the callers measure.
 ///
-/// Who writes: any shard, at most one every kPauseMs. Who reads: all. Relaxed: a decision that
-///             comes a moment late is still a good one.
+/// Who writes: any shard, one at a time. Who reads: all. Relaxed: a decision that comes a moment
+///             late is still a good one.
 class MemoryGuard {
  public:
   enum class Change : uint8_t { kNone, kShort, kEnough };
@@ -18,33 +27,60 @@ class MemoryGuard {
   /// Before the threads start. 0: there is no limit.
   void SetLimit(uint64_t bytes) { limit_bytes_ = bytes; }
 
-  /// True for one caller every kPauseMs, which then calls Judge().
+  /// True for one caller in each interval, which then calls Judge().
   bool IsDue(uint64_t now_ms) {
-    uint64_t due = next_ms_.load(std::memory_order_relaxed);
+    uint64_t due = next_ms_.load(kRelaxed);
     return now_ms >= due && limit_bytes_ != 0 &&
-           next_ms_.compare_exchange_strong(due, now_ms + kPauseMs, std::memory_order_relaxed);
+           next_ms_.compare_exchange_strong(due, now_ms + pause_ms_.load(kRelaxed), kRelaxed);
   }
   /// `used_bytes`: of the whole process.
   Change Judge(uint64_t used_bytes) {
+    constexpr uint64_t kGrowthBytesInMs = uint64_t{2} << 20;
     const bool before = is_short();
     const bool now = used_bytes >= (before ? enough_below() : short_from());
+    const MemoryLevel level = used_bytes >= Percent(92)   ? MemoryLevel::kCritical
+                              : now                       ? MemoryLevel::kShort
+                              : used_bytes >= Percent(75) ? MemoryLevel::kTight
+                                                          : MemoryLevel::kEnough;
+    level_.store(level, kRelaxed);
+    // Or a fast publisher would pass a small limit between two measurements.
+    const uint64_t room_ms = now ? kPauseMs : (short_from() - used_bytes) / kGrowthBytesInMs;
+    pause_ms_.store(std::clamp<uint64_t>(room_ms, 5, kPauseMs), kRelaxed);
+    admitted_.store(0, kRelaxed);
     if (now == before) return Change::kNone;
-    short_.store(now, std::memory_order_relaxed);
     return now ? Change::kShort : Change::kEnough;
   }
 
-  bool is_short() const { return short_.load(std::memory_order_relaxed); }
+  /// While memory is short, a few in each interval.
+  bool AdmitConnection() {
+    constexpr uint32_t kConnectionsMax = 4;
+    return !is_short() ||
+           (level() == MemoryLevel::kShort && admitted_.fetch_add(1, kRelaxed) < kConnectionsMax);
+  }
+  /// For a client that has so many. A few are enough for requests.
+  bool AllowsSubscription(size_t present) const {
+    constexpr size_t kSubscriptionsMax = 8;
+    return !is_short() || (level() == MemoryLevel::kShort && present < kSubscriptionsMax);
+  }
+
+  MemoryLevel level() const { return level_.load(kRelaxed); }
+  bool is_short() const { return level() >= MemoryLevel::kShort; }
   uint64_t limit_bytes() const { return limit_bytes_; }
   /// Sockets, the page cache and other processes of a container need the rest.
-  uint64_t short_from() const { return limit_bytes_ / 100 * 85; }
-  uint64_t enough_below() const { return limit_bytes_ / 100 * 80; }
+  uint64_t short_from() const { return Percent(85); }
+  uint64_t enough_below() const { return Percent(80); }
 
  private:
   static constexpr uint64_t kPauseMs = 100;
+  static constexpr std::memory_order kRelaxed = std::memory_order_relaxed;
+
+  uint64_t Percent(uint64_t percent) const { return limit_bytes_ / 100 * percent; }
 
   uint64_t limit_bytes_ = 0;
-  std::atomic<bool> short_{false};
+  std::atomic<MemoryLevel> level_{MemoryLevel::kEnough};
+  std::atomic<uint32_t> admitted_{0};
   std::atomic<uint64_t> next_ms_{0};
+  std::atomic<uint64_t> pause_ms_{kPauseMs};
 };
 
 }  // namespace martlet::base

@@ -266,7 +266,7 @@ void ControlShard::OnRequests(Embedder::Requests requests) {
     shard::AdoptRecord record = {.fd = client.Release(),
                                  .client_id = shared_.placement.NextClientId()};
     const unsigned target = shared_.placement.Admit(options().max_connections, &record.over_limit);
-    record.over_limit |= shared_.interconnect.memory().is_short();
+    record.over_limit = record.over_limit || !shared_.interconnect.memory().AdmitConnection();
     outbox_.SendPlain(target, record);
   }
   if (requests.reload) Reload();

@@ -448,7 +448,7 @@ void Engine::Work() {
   if (cluster_ != nullptr) cluster_->Work();
   strands_.Run();
   if (cluster_ != nullptr) cluster_->Work();
-  context_.cache.Trim();
+  context_.cache.Trim(context_.memory_level() != base::MemoryLevel::kEnough);
   context_.EndTurn();
   context_.directory.set_queued_bytes(context_.shard, strands_.queued_bytes);
 }

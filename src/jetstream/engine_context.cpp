@@ -57,6 +57,11 @@ void EngineContext::Await(uint64_t timeout_ms, absl::FunctionRef<bool()> is_done
   while (timer.armed() && !closes && !is_done()) awaiting.Wait();
 }
 
+size_t EngineContext::LoadScratchBytes() const {
+  const uint64_t limit = host.Memory().limit_bytes();
+  return limit == 0 ? SIZE_MAX : limit / 8 / directory.shards();
+}
+
 bool EngineContext::RaiseQueueFormat() {
   if (has_queue_format_ || disk == nullptr) return true;
   if (!store::RaiseFormat(*disk, store::Format::kQueues)) return false;

@@ -125,9 +125,14 @@ struct EngineContext {
   int64_t ReadClock() { return now_ns_ = host.Now(); }
   void BeginTurn() {
     in_turn_ = true;
+    memory_level_ = host.Memory().level();
     ReadClock();
   }
   void EndTurn() { in_turn_ = false; }
+  /// As of the beginning of the turn.
+  base::MemoryLevel memory_level() const { return memory_level_; }
+  /// What loading a log may take beside the log, so that a start fits the limit of the last run.
+  size_t LoadScratchBytes() const;
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
   /// written.
   bool HasDiskRoom(uint64_t bytes = 0);
@@ -137,6 +142,7 @@ struct EngineContext {
 
  private:
   bool in_turn_ = false;
+  base::MemoryLevel memory_level_ = base::MemoryLevel::kEnough;
   int64_t now_ns_ = 0;
   int64_t room_checked_ns_ = 0;
   uint64_t unchecked_bytes_ = 0;

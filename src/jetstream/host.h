@@ -8,6 +8,7 @@
 
 #include "auth/nkey.h"
 #include "base/log_line.h"
+#include "base/memory_guard.h"
 #include "subject/account.h"
 #include "subject/reserved.h"
 
@@ -92,6 +93,11 @@ class Host {
   virtual void Report(base::LogLevel level, const std::string& line) = 0;
   /// Nanoseconds since 1970.
   virtual int64_t Now() = 0;
+  /// Of the whole process.
+  virtual const base::MemoryGuard& Memory() {
+    static const base::MemoryGuard kUnlimited;
+    return kUnlimited;
+  }
   /// 22 characters that no other call returns.
   virtual std::string NewId() { return auth::NewNuid(); }
   /// As Subscribe() for a literal subject, and push consumers notice it as they do a client's.

@@ -63,7 +63,7 @@ void Admission::OnAccepted(base::UniqueFd fd, session::ListenerId listener) {
     // An idle server has not looked for a while.
     auto& memory = shard_.context().outbox.interconnect().memory();
     resources_.WatchMemory(memory, shard_.now_ms());
-    record.over_limit |= memory.is_short();
+    record.over_limit = record.over_limit || !memory.AdmitConnection();
   }
   if (target == id_) return Adopt(record);
   shard_.context().outbox.SendPlain(target, record);

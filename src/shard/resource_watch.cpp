@@ -16,8 +16,8 @@ void ResourceWatch::WatchMemory(base::MemoryGuard& memory, uint64_t now_ms) {
       return;
     case base::MemoryGuard::Change::kShort:
       LOG_WARN(log_,
-               "Short of memory: %llu of %llu MiB in use; refusing new connections and "
-               "subscriptions until it is below %llu MiB",
+               "Short of memory: %llu of %llu MiB in use; refusing most new connections, "
+               "subscriptions and stream messages until it is below %llu MiB",
                mib(used_bytes), mib(memory.limit_bytes()), mib(memory.enough_below()));
       return;
     case base::MemoryGuard::Change::kEnough:

@@ -171,6 +171,7 @@ void Shard::PollCard(uint64_t due_ns) {
 }
 
 void Shard::MeasureBusy(uint64_t waited_ns) {
+  resources_.WatchMemory(shared_.interconnect.memory(), now_ms());
   waited_ns_ += waited_ns;
   const uint64_t elapsed = now_ns_ - measured_since_ns_;
   if (elapsed < kMeasureNs) return;
@@ -179,7 +180,6 @@ void Shard::MeasureBusy(uint64_t waited_ns) {
   measured_since_ns_ = now_ns_;
   waited_ns_ = 0;
   resources_.WatchLoop(loop_->stats());
-  resources_.WatchMemory(shared_.interconnect.memory(), now_ms());
 }
 
 void Shard::JudgeSpinning() {

@@ -143,6 +143,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
     return interest_.IsWanted(account, subject, audience, group);
   }
   bool IsCongested() override { return context_.outbox.blocked(); }
+  const base::MemoryGuard& Memory() override { return context_.outbox.interconnect().memory(); }
   uint64_t FenceRoutes() override;
   bool HasPassed(uint64_t fence) override { return fences_.AllPassed(fence); }
   bool IsDiskHung() override { return requests_.is_hung(); }

@@ -13,7 +13,9 @@ void Trimmer::Watch() {
 }
 
 void Trimmer::WatchStreams(int64_t bytes) {
-  if (shrink_detector_.HasShrunk(bytes) == shrink_timer_.armed()) return;
+  // Freed memory counts against the limit until the heap is trimmed.
+  const bool is_short = shard_.context().outbox.interconnect().memory().is_short();
+  if ((shrink_detector_.HasShrunk(bytes) || is_short) == shrink_timer_.armed()) return;
   if (shrink_timer_.armed()) return shrink_timer_.Disarm();
   shard_.context().timers.Arm(shrink_timer_, ShrinkDetector::kDelayMs);
 }

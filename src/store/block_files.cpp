@@ -183,7 +183,7 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
   ForgetLateWrites(block);
   open.lasting |= lasting;
   if (!open.lasting) open.file->SkipSync();
-  return open_.size() <= kOpenMax || Sync();
+  return open_.size() <= (has_journal() ? kOpenMax : kReplicaOpenMax) || Sync();
 }
 
 bool BlockFiles::SyncNames() {
@@ -224,7 +224,12 @@ bool BlockFiles::Rewrite(uint64_t block, File& file) {
 }
 
 bool BlockFiles::Sync() {
+  constexpr size_t kFewFiles = 16;
   bool synced = ReopenUnsynced();
+  // So that one commit of the file system serves most of the syncs.
+  for (auto& [block, open] : open_) {
+    if (open.lasting && open_.size() > kFewFiles) open.file->StartWriteback();
+  }
   for (auto& [block, open] : open_) {
     if (open.lasting && !open.file->Sync()) {
       synced = false;

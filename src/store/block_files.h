@@ -28,6 +28,8 @@ class BlockFiles {
   static constexpr size_t kBlockBytes = size_t{4} << 20;
   /// A Write() to one more file syncs them all.
   static constexpr size_t kOpenMax = 64;
+  /// The same without a journal, where each removal in an old block costs a sync of its file.
+  static constexpr size_t kReplicaOpenMax = 1024;
 
   struct Names {
     std::vector<uint64_t> blocks;    // their first sequences, in order

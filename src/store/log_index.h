@@ -46,7 +46,7 @@ class LogIndex {
   }
 
   /// See Subjects.
-  void BeginLoad() { subjects_.BeginLoad(); }
+  void BeginLoad(size_t scratch_bytes = SIZE_MAX) { subjects_.BeginLoad(scratch_bytes); }
   void EndLoad() { subjects_.EndLoad(); }
   /// How many messages ahead a loader calls Subjects::Prefetch().
   static constexpr size_t kPrefetched = 12;

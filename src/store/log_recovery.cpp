@@ -74,9 +74,7 @@ class LogRecovery {
 };
 
 RecoveredLog LogRecovery::Run() && {
-  index_.BeginLoad();
   found_.report.unreadable = !LoadAll();
-  index_.EndLoad();
   return std::move(found_);
 }
 

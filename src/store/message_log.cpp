@@ -27,8 +27,10 @@ MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
       index_(blocks_, first),
       committer_(files_.get(), blocks_, index_) {}
 
-LoadReport MessageLog::Load() {
+LoadReport MessageLog::Load(size_t scratch_bytes) {
+  index_.BeginLoad(scratch_bytes);
   RecoveredLog found = RecoverLog(*files_, blocks_, index_, committer_.indexer(), keeps_order_);
+  index_.EndLoad();
   committer_.OnLoaded(found.reached);
   for (const uint64_t first : found.unerased) {
     if (const LogBlock* const block = blocks_.Find(first)) committer_.RequireScrub(*block);

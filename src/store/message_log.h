@@ -51,8 +51,8 @@ class MessageLog {
   MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first);
 
   /// Call it once, before any other function. A log that is reported as unreadable must not be
-  /// used.
-  LoadReport Load();
+  /// used. With fewer `scratch_bytes` than 48 for each subject it takes longer.
+  LoadReport Load(size_t scratch_bytes = SIZE_MAX);
   /// Writes all changes. With `sync` they become durable, as do those of earlier calls. Returns
   /// false on failure; the messages after committed() then may or may not survive a restart, and
   /// the next call retries them.

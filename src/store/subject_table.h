@@ -23,11 +23,15 @@ namespace martlet::store {
 /// Size:      16 to 32 bytes for each subject.
 class SubjectTable {
  public:
-  explicit SubjectTable(SubjectPool& pool) : pool_(pool) {}
+  SubjectTable(SubjectPool& pool, size_t bytes_max) : pool_(pool), bytes_max_(bytes_max) {}
   SubjectTable(const SubjectTable&) = delete;
   SubjectTable& operator=(const SubjectTable&) = delete;
 
   size_t size() const { return size_; }
+  /// Whether growing for another subject would pass its limit.
+  bool is_full() const {
+    return 2 * size_ >= slots_.size() && 3 * slots_.size_bytes() > bytes_max_;
+  }
   /// Returns the id, which is new in the pool if the text is.
   uint32_t FindOrAdd(std::string_view text);
   /// REQUIRES: it is in the table, and still in the pool.
@@ -47,6 +51,7 @@ class SubjectTable {
   void Grow();
 
   SubjectPool& pool_;
+  const size_t bytes_max_;
   std::vector<uint64_t> small_ = std::vector<uint64_t>(16);
   base::Pages large_;
   std::span<uint64_t> slots_ = small_;  // in one of the two; at least half of them are 0, for free

@@ -56,17 +56,21 @@ const Subject* Subjects::Find(std::string_view text) const {
 }
 
 uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
+  const uint32_t id = FindOrAdd(text);
+  pool_.AddMessage(id, sequence);
+  return id;
+}
+
+uint32_t Subjects::FindOrAdd(std::string_view text) {
   if (loading_ != nullptr) [[unlikely]] {
-    const uint32_t id = loading_->FindOrAdd(text);
-    pool_.AddMessage(id, sequence);
-    return id;
+    if (!loading_->is_full()) return loading_->FindOrAdd(text);
+    EndLoad();
   }
   if (!IsLatest(text)) {
     const auto place = by_text_.lower_bound(text);
     const bool known = place != by_text_.end() && pool_[*place].text() == text;
     latest_ = known ? *place : *by_text_.insert(place, pool_.New(text));
   }
-  pool_.AddMessage(latest_, sequence);
   return latest_;
 }
 
@@ -82,6 +86,7 @@ void Subjects::RemoveMessage(uint32_t id, uint64_t sequence) {
 }
 
 void Subjects::EndLoad() {
+  if (loading_ == nullptr) return;
   std::move(*loading_).Drain([&](uint32_t id) {
     greatest_ = id;
     by_text_.insert(by_text_.end(), id);

@@ -47,12 +47,17 @@ class Subjects {
 
   /// Between these two, messages are added much faster, but the searches miss their subjects.
   /// On a fiber, EndLoad() yields. REQUIRES: there is no subject yet.
-  void BeginLoad() { loading_ = std::make_unique<SubjectTable>(pool_); }
+  /// The load ends early if it would take more than `scratch_bytes`.
+  void BeginLoad(size_t scratch_bytes = SIZE_MAX) {
+    loading_ = std::make_unique<SubjectTable>(pool_, scratch_bytes);
+  }
   void EndLoad();
-  /// While it loads: the id of a subject, which must get messages next if it is new.
-  uint32_t FindOrAdd(std::string_view text) { return loading_->FindOrAdd(text); }
+  /// The id of a subject, which must get messages next if it is new.
+  uint32_t FindOrAdd(std::string_view text);
   /// While it loads: a message with this subject will be added soon.
-  void Prefetch(std::string_view text) const { loading_->Prefetch(text); }
+  void Prefetch(std::string_view text) const {
+    if (loading_ != nullptr) loading_->Prefetch(text);
+  }
 
   /// Visits the subjects that match a filter; all, if it is empty. On a fiber, a long visit yields.
   void ForEachMatching(std::string_view filter, Visit visit) const {

@@ -3,6 +3,7 @@
 fuzz_targets = [
   ['account_claims', [resolver_dep, http_dep]],
   ['backup', jetstream_dep],
+  ['block_index', store_dep],
   ['certificate_users', auth_dep],
   ['certificates', transport_dep],
   ['client_parser', proto_dep],

@@ -169,9 +169,9 @@ def test_new_work_is_refused_before_memory_runs_out(server_command, memory_group
                 wait_for(lambda: "Short of memory: " in one.log(), lambda: one.log()[-2000:])
                 witness.send(b"PUB witness 2\r\nhi\r\n")
                 witness.until(b"MSG witness 1 2\r\nhi\r\n")
-                assert not is_let_in(one.port)
-            wait_for(lambda: is_let_in(one.port), lambda: one.log()[-2000:])
-            wait_for(lambda: "Memory is available again: " in one.log(), lambda: one.log()[-2000:])
+                wait_for(lambda: not all(is_let_in(one.port) for _ in range(50)), "a wave of clients is refused")
+            wait_for(lambda: is_let_in(one.port) and "Memory is available again: " in one.log(),
+                     lambda: one.log()[-2000:])
     finally:
         one.stop()
 

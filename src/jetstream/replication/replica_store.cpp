@@ -95,7 +95,8 @@ bool ReplicaStore::Load() {
   std::shared_ptr<store::MessageLog> log = NewLog();
   log->InheritUnsynced(*log_);
   SetLog(std::move(log));
-  is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) && !log_->Load().unreadable;
+  is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) &&
+               !log_->Load(context_.engine.LoadScratchBytes()).unreadable;
   if (!is_loaded_) return false;
   Reach(written_);
   for (const auto& entry : unwritten_) ApplyPart(entry->data, Part::kLog);

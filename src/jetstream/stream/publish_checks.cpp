@@ -174,6 +174,26 @@ ApiError PublishChecks::CheckRoom(std::string_view subject, std::string_view hea
   return makes_room ? ApiError() : StoreFailed("maximum bytes exceeded");
 }
 
+ApiError PublishChecks::CheckMemory(std::string_view subject, uint64_t bytes, bool has_id,
+                                    Rollup rollup, bool is_critical) const {
+  const auto exceeds = [](uint64_t amount, int64_t limit) {
+    return limit > 0 && amount > static_cast<uint64_t>(limit);
+  };
+  const store::Subject* const known = log_.subjects().Find(subject);
+  const bool replaces =
+      rollup == Rollup::kAll || exceeds(log_.state().messages + 1, config_.max_messages) ||
+      exceeds(log_.state().bytes + bytes, config_.max_bytes) ||
+      (known != nullptr && (rollup == Rollup::kSubject ||
+                            exceeds(known->messages() + 1, config_.max_messages_per_subject)));
+  // Among more subjects, each message keeps a few bytes.
+  constexpr size_t kFewSubjects = 1024;
+  const bool is_paged_out =
+      known != nullptr && PagesOldBlocks(config_) && log_.subjects().size() <= kFewSubjects;
+  const bool is_remembered = has_id && config_.duplicate_window_ns > 0;
+  if (!is_remembered && (replaces || (is_paged_out && !is_critical))) return {};
+  return {10023, "insufficient resources: the server is near its memory limit", 503};
+}
+
 bool PublishChecks::Takes(std::string_view subject) const {
   return std::any_of(config_.subjects.begin(), config_.subjects.end(),
                      [&](const std::string& own) { return subject::Matches(own, subject); });

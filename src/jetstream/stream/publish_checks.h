@@ -44,6 +44,9 @@ class PublishChecks {
   /// The stream's own limits on messages and bytes.
   ApiError CheckRoom(std::string_view subject, std::string_view headers, std::string_view body,
                      bool rollup) const;
+  /// While memory is short: refuses a message that would take more of it for long.
+  ApiError CheckMemory(std::string_view subject, uint64_t bytes, bool has_id, Rollup rollup,
+                       bool is_critical) const;
 
  private:
   ApiError CheckIncrement(std::string_view headers, std::string_view body) const;

@@ -24,8 +24,8 @@ void StreamCache::Drop(Entry& entry) {
   if (!entry.context_.is_suspended()) entry.EndTurn();
 }
 
-void StreamCache::Trim() {
-  while (bytes_ > budget_bytes_) Drop(*Oldest());
+void StreamCache::Trim(bool is_tight) {
+  while (bytes_ > (is_tight ? budget_bytes_ / 8 : budget_bytes_)) Drop(*Oldest());
 }
 
 void StreamCache::OnTimer() {

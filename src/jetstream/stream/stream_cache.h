@@ -51,8 +51,8 @@ class StreamCache {
   size_t bytes() const { return bytes_; }
   /// The log has been read or written.
   void Use(Entry& entry);
-  /// Call it outside of all turns.
-  void Trim();
+  /// Call it outside of all turns. With `is_tight` the budget is an eighth.
+  void Trim(bool is_tight);
 
  private:
   Entry* Oldest() { return static_cast<Entry*>(entries_.First()); }

@@ -55,7 +55,7 @@ void StreamStorage::OnLoaded() {
 
 bool StreamStorage::Load() {
   const std::string label = "stream '" + stream_.Label() + "'";
-  const store::LoadReport& report = damage_ = log_.Load();
+  const store::LoadReport& report = damage_ = log_.Load(context_.engine.LoadScratchBytes());
   if (report.unreadable) return false;
   if (report.damaged_bytes > 0) {
     context_.host.Report(base::LogLevel::kWarning, "  Passed over " +

@@ -165,6 +165,12 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (!ttl_seconds) return {10165, "invalid per-message TTL"};
   const bool rolls_up = rollup != Rollup::kNone;
   if (ApiError error = checks.CheckRoom(subject, headers, body, rolls_up)) return error;
+  if (const base::MemoryLevel level = context_.engine.memory_level();
+      level >= base::MemoryLevel::kShort && !stores_batch_) [[unlikely]] {
+    if (ApiError error = checks.CheckMemory(subject, static_cast<uint64_t>(size), !id.empty(),
+                                            rollup, level == base::MemoryLevel::kCritical))
+      return error;
+  }
   if (trial_) return {};
   const uint64_t previous = republish_ ? log_.Last(subject) : 0;
   sequence = stream_.Append(subject, headers, body, now, *ttl_seconds);

@@ -89,7 +89,8 @@ bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
     limit = LowerLimit(limit, limits->max_subscriptions);
   }
   const bool full = limit >= 0 && static_cast<int64_t>(subscriptions_.size()) >= limit;
-  if (full || client_.context().outbox.interconnect().memory().is_short()) {
+  if (full ||
+      !client_.context().outbox.interconnect().memory().AllowsSubscription(subscriptions_.size())) {
     client_.Log(LogLevel::kError, "maximum subscriptions exceeded");
     client_.SendError("maximum subscriptions exceeded");
     return false;

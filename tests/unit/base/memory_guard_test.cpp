@@ -28,5 +28,24 @@ TEST(MemoryGuard, LetsOneCallerMeasureInEachInterval) {
   EXPECT_TRUE(guard.IsDue(101));
 }
 
+TEST(MemoryGuard, AdmitsAFewClientsUntilMemoryIsCritical) {
+  MemoryGuard guard;
+  guard.SetLimit(1000);
+  const auto admitted_at = [&](uint64_t used) {
+    guard.Judge(used);
+    int admitted = 0;
+    for (int i = 0; i < 100; ++i) admitted += guard.AdmitConnection() ? 1 : 0;
+    return admitted;
+  };
+  EXPECT_EQ(admitted_at(849), 100);
+  EXPECT_EQ(guard.level(), MemoryLevel::kTight);
+  EXPECT_EQ(admitted_at(850), 4);
+  EXPECT_EQ(admitted_at(919), 4);
+  EXPECT_TRUE(guard.AllowsSubscription(7));
+  EXPECT_FALSE(guard.AllowsSubscription(8));
+  EXPECT_EQ(admitted_at(920), 0);
+  EXPECT_FALSE(guard.AllowsSubscription(0));
+}
+
 }  // namespace
 }  // namespace martlet::base

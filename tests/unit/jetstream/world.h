@@ -150,6 +150,7 @@ class World {
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
   bool loops_back = false;  // the engine's messages reach its own subscriptions, as in the server
   bool congested = false;
+  base::MemoryGuard memory;
   uint64_t link = 0;  // behind which all subscribers are
   Sender sender;      // of all messages
   int pauses = 0;     // of that sender, which have not ended
@@ -198,6 +199,7 @@ class World {
     uint64_t LinkTo(AccountId /*account*/, std::string_view /*subject*/) override {
       return world.link;
     }
+    const base::MemoryGuard& Memory() override { return world.memory; }
     bool IsCongested() override { return world.congested; }
     void WantWork() override { world.wants_work_ = true; }
     void WakeShard(unsigned /*shard*/) override { WantWork(); }

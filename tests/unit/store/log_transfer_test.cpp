@@ -35,7 +35,7 @@ TEST(LoadedSubjects, AreThoseOfAMapInItsOrder) {
     Subjects subjects;
     std::map<std::string, std::vector<uint64_t>> wanted;
     std::map<std::string, uint32_t> ids;
-    subjects.BeginLoad();
+    subjects.BeginLoad(seed % 4 == 3 ? 8192 : SIZE_MAX);
     for (uint64_t sequence = 1; sequence <= 4000; ++sequence) {
       const std::string text = OddText(random, alphabet);
       ids[text] = subjects.AddMessage(text, sequence);
