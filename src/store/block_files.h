@@ -72,7 +72,7 @@ class BlockFiles {
   bool WriteSegment(uint64_t name, uint64_t offset, std::string_view bytes, bool sync);
   bool RemoveSegment(uint64_t name);
   /// Whether the disk can spare the space for such files.
-  bool HasRoom() { return disk_.FreeBytes() > 16 * block_bytes_; }
+  bool HasRoom(uint64_t bytes) { return disk_.FreeBytes() > bytes + 16 * block_bytes_; }
 
   /// A sequence known to have been assigned, in case the last block is truncated or lost. It is
   /// written without a sync. 0: none is known. Nothing: an error.

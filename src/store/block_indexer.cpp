@@ -18,16 +18,18 @@ constexpr size_t kBlockBytesForIndexByte = 8;
 
 }  // namespace
 
-// Not worth it where messages are hardly larger than what is told of them; nor for a block that was
-// compacted without compression, which a later one could be taken for.
-void BlockIndexer::Summarize(LogBlock& block) {
+// Not worth it where messages are hardly larger than what is told of them.
+void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
   const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
   std::string begin;
   if (block.damaged || block.cold != nullptr ||
-      !files_.Load(block.first, begin, 0, RecordBytes({}, {}, {})) ||
-      CheckRecord(begin, files_.seed()) == 0 ||
-      ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
+      !files_.Load(block.first, begin, 0, RecordBytes({}, {}, {})))
     return;
+  // Compactions without compression can begin alike. Then only a row can name the right summary.
+  if (CheckRecord(begin, files_.seed()) == 0 ||
+      ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
+    if (!for_row) return;
+    begin.assign(BlockSummary::kBeginBytes, '\xFE');
   }
   BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
                           .covered = block.written,
@@ -113,14 +115,14 @@ void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
   constexpr size_t kSmallBytes = 1024;
   std::string text = row.Write();
   if (text.size() > std::max(block.written / kBlockBytesForIndexByte, kSmallBytes) ||
-      !files_.HasRoom()) {
+      !HasRoomForEachBlock(text.size())) {
     return;
   }
   // A crash can take pages from a file and leave its version. Only a summary shows a sync.
   if ((block.summary_checksum == 0 || block.has_marks) && !files_.SyncOne(block.first)) return;
   block.has_marks = false;
-  if (block.summary_checksum == 0) {
-    Summarize(block);
+  if (block.summary_checksum == 0 && HasRoomForEachBlock(block.written / kBlockBytesForIndexByte)) {
+    Summarize(block, /*for_row=*/true);
     row.summary_checksum = block.summary_checksum;
     text = row.Write();
   }

@@ -25,13 +25,16 @@ class BlockIndexer {
   Manifest& manifest() { return manifest_; }
 
   /// REQUIRES: the block is full, and all up to its end is durable.
-  void Summarize(LogBlock& block);
+  void Summarize(LogBlock& block, bool for_row = false);
   /// Indexes up to so many of the blocks that have grown old. Without `writes` they are only paged
   /// out.
   void IndexOld(size_t count_max, bool writes = true);
 
   /// Lists the old blocks without a valid row, if they have not changed since the last call.
   void FindOutdated(bool idle);
+  void OnRewritten(const LogBlock& block) {
+    if (IsOld(blocks_.BlockOf(block.first)) && IsWorthPaging()) outdated_.insert(block.first);
+  }
   bool has_outdated() const { return !outdated_.empty(); }
   void IndexOutdated();
 
@@ -39,6 +42,7 @@ class BlockIndexer {
   bool IsWorthPaging() const;
   bool IsOld(size_t at) const { return at > 0 && at + 2 < blocks_.size(); }
   void Index(LogBlock& block, bool writes);
+  bool HasRoomForEachBlock(uint64_t bytes) { return files_.HasRoom(2 * bytes * blocks_.size()); }
   void Save(LogBlock& block, BlockRow& row);
 
   BlockFiles& files_;

@@ -18,8 +18,11 @@ bool BlockPager::Load(LogBlock& block) {
     block.entries = std::move(read->entries);
     block.cold.reset();
     ++loads_;
-    block.damaged |= read->has_lost;
-    repairs_ += read->has_lost ? 1 : 0;
+    if (read->has_lost) {
+      block.damaged = true;
+      repaired_ = block.first;
+      ++repairs_;
+    }
     // The next search for waste then replaces the summary.
     if (!read->is_from_summary && std::exchange(block.summary_checksum, 0) != 0)
       block.is_indexed = false;
@@ -54,16 +57,19 @@ LogBlock* BlockPager::FindCached(uint64_t first) const {
   return stays ? nullptr : block;
 }
 
-void BlockPager::Trim() {
-  constexpr size_t kBlocksMin = 4;  // a removal uses its block twice, and others in between
-  constexpr size_t kBlocksMax = 64;
-  constexpr size_t kBlockBytesForEntry = 8;
+void BlockPager::SortByUse() {
   std::erase_if(cached_, [&](uint64_t first) { return FindCached(first) == nullptr; });
   std::ranges::sort(cached_, {}, [&](uint64_t first) { return blocks_.Find(first)->used_at; });
+}
+
+void BlockPager::Trim() {
+  constexpr size_t kBlocksMin = 4;  // a removal uses its block twice, and others in between
+  constexpr size_t kBlockBytesForEntry = 8;
+  SortByUse();
   size_t entries = 0;
   for (const uint64_t first : cached_) entries += blocks_.Find(first)->entries.size();
-  while (cached_.size() > kBlocksMax ||
-         (cached_.size() > kBlocksMin && entries > blocks_.BlockBytes() / kBlockBytesForEntry)) {
+  while (cached_.size() > kBlocksMax || (cached_.size() > kBlocksMin + readers_ &&
+                                         entries > blocks_.BlockBytes() / kBlockBytesForEntry)) {
     LogBlock& block = *blocks_.Find(cached_.front());
     entries -= block.entries.size();
     PageOut(block);
@@ -72,18 +78,29 @@ void BlockPager::Trim() {
 
 size_t BlockPager::CachedBytes() const {
   size_t entries = 0;
-  for (const uint64_t first : cached_) {
-    const LogBlock* const block = FindCached(first);
+  for (size_t at = 0; at < SpareBlocks(); ++at) {
+    const LogBlock* const block = FindCached(cached_[at]);
     if (block != nullptr && block->is_indexed) entries += block->entries.size();
   }
   return entries * (sizeof(LogEntry) + sizeof(uint32_t));
 }
 
-void BlockPager::DropCache() {
-  for (const uint64_t first : std::vector(cached_)) {
-    LogBlock* const block = FindCached(first);
-    if (block != nullptr && block->is_indexed) PageOut(*block);
+void BlockPager::DropFirst(size_t count, uint64_t used_up_to) {
+  for (size_t at = std::min(count, cached_.size()); at-- > 0;) {
+    LogBlock& block = *blocks_.Find(cached_[at]);
+    if (block.is_indexed && block.used_at <= used_up_to) PageOut(block);
   }
+}
+
+void BlockPager::DropCache(bool spares_readers) {
+  SortByUse();
+  DropFirst(spares_readers ? SpareBlocks() : SIZE_MAX, uses_);
+}
+
+void BlockPager::DropUnused() {
+  constexpr size_t kBlocksAtOnce = 16;
+  SortByUse();
+  DropFirst(kBlocksAtOnce, std::exchange(checked_at_, uses_));
 }
 
 }  // namespace martlet::store

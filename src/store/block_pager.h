@@ -1,8 +1,10 @@
 // Keeps the entries of only a few blocks in memory.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "store/block_row.h"
@@ -17,8 +19,8 @@ namespace martlet::store {
 ///
 /// Ownership: borrows the blocks and the subjects, and adds or removes none of either.
 /// Thread:    one.
-/// Bound:     of the blocks that were paged in, the first of the log stays, and others with as many
-///            entries as eight full ones.
+/// Bound:     of the blocks that were paged in, the first of the log stays, and at most 64 others:
+///            one for each reader and four more, or as many entries as eight full blocks have.
 class BlockPager {
  public:
   BlockPager(LogBlocks& blocks, Subjects& subjects) : blocks_(blocks), subjects_(subjects) {}
@@ -26,6 +28,9 @@ class BlockPager {
   bool is_enabled() const { return is_enabled_; }
   /// Otherwise no further block is paged out.
   void set_enabled(bool is_enabled) { is_enabled_ = is_enabled; }
+
+  /// So many may each work in a block of their own.
+  void set_readers(size_t readers) { readers_ = std::min(readers, kBlocksMax); }
 
   /// It may suspend, and page out blocks that were not used lately. False: a read error.
   bool PageIn(LogBlock& block) {
@@ -37,25 +42,40 @@ class BlockPager {
   /// Whether the block is cold, or a PageIn() of others may make it so.
   bool IsPaged(const LogBlock& block) const;
 
-  /// What DropCache() would free. Blocks with recent removals stay, since more will follow.
+  bool has_cached() const { return !cached_.empty(); }
+  /// About what DropCache(true) would free.
   size_t CachedBytes() const;
-  void DropCache();
+  /// Blocks with recent removals stay, since more will follow.
+  void DropCache(bool spares_readers);
+  /// Pages out a few of the blocks that were not used since the last call.
+  void DropUnused();
 
   uint64_t loads() const { return loads_; }
   /// How many of them have found messages lost, and had to guess their subjects.
   uint64_t repairs() const { return repairs_; }
+  /// The first sequence of such a block, once. 0: there is none.
+  uint64_t TakeRepaired() { return std::exchange(repaired_, 0); }
 
  private:
+  static constexpr size_t kBlocksMax = 64;
+
   bool Load(LogBlock& block);
   /// Null if the block has gone or must keep its entries.
   LogBlock* FindCached(uint64_t first) const;
   void PageOut(LogBlock& block);
+  void SortByUse();
+  /// Of the first ones, which the readers can do without.
+  size_t SpareBlocks() const { return cached_.size() - std::min(cached_.size(), readers_ + 1); }
+  void DropFirst(size_t count, uint64_t used_up_to);
   void Trim();
 
   LogBlocks& blocks_;
   Subjects& subjects_;
   std::vector<uint64_t> cached_;
   uint64_t uses_ = 0;
+  uint64_t checked_at_ = 0;  // by DropUnused()
+  size_t readers_ = 0;
+  uint64_t repaired_ = 0;
   uint64_t loads_ = 0;
   uint64_t repairs_ = 0;
   bool is_enabled_ = true;

@@ -332,6 +332,7 @@ bool LogCommitter::TidyUp() {
     LogBlock* const block = find_full(sparse_.extract(sparse_.begin()).value());
     if (block == nullptr || !index_.pager().PageIn(*block)) continue;
     blocks_.Compact(*block);
+    indexer_->OnRewritten(*block);
     if (block->packed && std::find(full_.begin(), full_.end(), block->first) == full_.end()) {
       indexer_->Summarize(*block);
     }

@@ -193,9 +193,9 @@ size_t MessageLog::CachedBytes() const {
          (blocks_.empty() ? 0 : blocks_.back().records.capacity());
 }
 
-void MessageLog::DropCache() {
+void MessageLog::DropCache(bool spares_readers) {
   if (files_ == nullptr) return;
-  index_.pager().DropCache();
+  index_.pager().DropCache(spares_readers);
   files_->CloseIdle();
   blocks_.ForgetFrame();
   if (blocks_.empty() || !blocks_.back().unwritten().empty()) return;

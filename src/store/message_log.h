@@ -113,6 +113,7 @@ class MessageLog {
   /// Whether old blocks are paged out, which is too slow where removals hit them at random.
   void set_pages(bool pages) { index_.pager().set_enabled(pages); }
   const BlockPager& pager() const { return index_.pager(); }
+  BlockPager& pager() { return index_.pager(); }
   /// Writes the summaries of all full blocks. REQUIRES: all is synced.
   void SummarizeAll() { committer_.SummarizeAll(); }
 
@@ -181,7 +182,7 @@ class MessageLog {
   size_t CachedBytes() const;
   void set_on_read(std::function<void()> on_read) { files_->set_on_read(std::move(on_read)); }
   /// Frees that memory, and closes the files that need no sync.
-  void DropCache();
+  void DropCache(bool spares_readers = false);
   /// Known without reading it. After a read error it is true.
   bool HasHeaders(uint64_t sequence) const { return index_.HasHeaders(sequence); }
 

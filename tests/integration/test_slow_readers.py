@@ -8,9 +8,9 @@ import time
 
 import pytest
 
-import server_process
 from harness import Client, countable_memory, expect_delivery, wait_for
 from hostile_stage import sized
+from memory_groups import memory_group_fixture, server_in  # noqa: F401
 
 MIB = 1 << 20
 AFTER_NUMBER = b"x" * (MIB - 16) + b"\r\n"  # the rest of a payload
@@ -97,47 +97,6 @@ def test_all_together_have_a_bound(server, backend):
     wait_for(lambda: one.json("/varz")["connections"] == len(idle) + 1 - closed, lambda: one.json("/varz"))
     wait_for(lambda: one.log().count("Slow Consumer Detected: MaxPendingTotal of 67108864 Exceeded") == closed,
              lambda: f"{closed} closed: {one.log()[-2000:]}")
-
-
-class MemoryGroup:
-    """A control group of this machine with so much memory."""
-
-    def __init__(self, limit):
-        version_1 = os.path.isdir("/sys/fs/cgroup/memory")
-        self.path = f"/sys/fs/cgroup/{'memory/' if version_1 else ''}martlet-test-{os.getpid()}"
-        os.mkdir(self.path)
-        try:
-            self.write("memory.limit_in_bytes" if version_1 else "memory.max", limit)
-        except OSError:
-            self.remove()
-            raise
-
-    def write(self, name, value):
-        with open(os.path.join(self.path, name), "w") as file:
-            file.write(str(value))
-
-    def enter(self):
-        """Whoever calls it is in it from then on, with its children."""
-        self.write("cgroup.procs", os.getpid())
-
-    def remove(self):
-        os.rmdir(self.path)
-
-
-@pytest.fixture
-def memory_group(request):
-    try:
-        group = MemoryGroup(getattr(request, "param", 1 << 30))
-    except OSError as error:
-        pytest.skip(f"no control group for memory can be made here: {error}")
-    yield group
-    wait_for(lambda: not open(group.path + "/cgroup.procs").read(), "somebody is still in the group")
-    group.remove()
-
-
-def server_in(group, server_command, *flags):
-    wrapper = ["sh", "-c", f'echo $$ >{group.path}/cgroup.procs && exec "$@"', "sh"]
-    return server_process.Server(wrapper + server_command, ["-m", "-1", *flags], env=countable_memory())
 
 
 def is_let_in(port):

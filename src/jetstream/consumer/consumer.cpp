@@ -313,6 +313,7 @@ void Consumer::Deliver(size_t messages_max) {
   Found found = Found::kNothing;
   pace_timer_.Disarm();
   FollowPurges();
+  int64_t turn_ns = context_.now();
   for (size_t sent = 0;; ++sent) {
     if (pause_.is_active() ||
         (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
@@ -320,10 +321,10 @@ void Consumer::Deliver(size_t messages_max) {
     }
     if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
     NextDelivery next;
-    const int64_t turn_ns = context_.now();
     found = FindNext(next);
     // The clock moves if a read has waited, and the client may have gone meanwhile.
     if (sent == 0 || context_.now() != turn_ns) context_.served_reply.clear();
+    turn_ns = context_.now();
     if (found != Found::kMessage) break;
     if (stream_.expiry().Withholds(next.message)) return shared_.ContinueDelivery();
     context_.steps += StepsFor(next.message.body.size());

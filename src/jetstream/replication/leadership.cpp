@@ -140,7 +140,7 @@ void Leadership::FollowConfig() {
 }
 
 bool Leadership::Propose(bool at_once) {
-  if (!Holds()) return false;
+  if (replica_.damage.RepairsGuesses() || !Holds()) return false;
   EntryBuilder& entry = pipeline_->entry();
   entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen());
   if (!at_once && replica_.now() < pipeline_->due()) return true;

@@ -208,6 +208,7 @@ void Replica::ApplyCommitted() {
 
 void Replica::Commit() {
   if (reads.TakeMisread()) strand_.outbox.Discard();
+  if (!leads() && damage.RepairsGuesses()) strand_.outbox.Discard();
   if (leads()) leadership.Commit();
   if (leads() && files.needs_clean_log()) leadership.Flush();
   if (!leads()) strand_.outbox.Open();

@@ -31,6 +31,11 @@ bool ReplicaDamage::Repairs(uint64_t sequence) {
   return true;
 }
 
+bool ReplicaDamage::RepairsGuesses() {
+  const uint64_t block = replica_.store().log()->pager().TakeRepaired();
+  return block != 0 && Repairs(block);
+}
+
 void ReplicaDamage::OnGroupOpened() {
   trusted_from_ = replica_.group().last_index();
   damaged_since_ = replica_.now();

@@ -23,6 +23,9 @@ class ReplicaDamage : private ReplicaPart {
   void Note(const std::string& what);
   /// Returns false if no other member can help, and the message must be given up.
   bool Repairs(uint64_t sequence);
+  /// The same if the log has had to guess the subjects of lost messages. Nothing that was decided
+  /// since may reach the other replicas.
+  bool RepairsGuesses();
 
   void OnGroupOpened();
   void OnOtherLeader();

@@ -124,6 +124,7 @@ class ReplicaStore final : private EntryReader {
   /// The totals of the account count the log, except while a Stream does.
   void CountUsage(bool counts);
   void EndTurn() {
+    log_->pager().set_readers(consumers_.size());
     if (cached_) cached_->EndTurn();
   }
 

@@ -141,6 +141,9 @@ class Stream {
   /// Returns false, and does nothing, if a backup or an undo needs to see each message.
   bool PurgeAll();
   void EndPurge();
+  void RetryPurge(const std::string& filter, uint64_t below) {
+    retention_.RetryPurge(filter, below);
+  }
   /// False if there is no such message. `lasting`: see store::MessageLog.
   bool Remove(uint64_t sequence, bool lasting = true);
 

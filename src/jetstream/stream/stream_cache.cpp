@@ -17,15 +17,18 @@ void StreamCache::Use(Entry& entry) {
 }
 
 // What cannot be dropped yet awaits a commit or a sync, which calls Use() again.
-void StreamCache::Drop(Entry& entry) {
+void StreamCache::Drop(Entry& entry, bool is_idle) {
   entry.Unlink();
   bytes_ -= std::exchange(entry.bytes_, 0);
   entry.must_drop_ = true;
+  entry.is_idle_ = is_idle;
+  // What its consumers keep goes when it is idle.
+  if (!is_idle && entry.log_.pager().has_cached()) entries_.PushBack(entry);
   if (!entry.context_.is_suspended()) entry.EndTurn();
 }
 
 void StreamCache::Trim(bool is_tight) {
-  while (bytes_ > (is_tight ? budget_bytes_ / 8 : budget_bytes_)) Drop(*Oldest());
+  while (bytes_ > (is_tight ? budget_bytes_ / 8 : budget_bytes_)) Drop(*Oldest(), false);
 }
 
 void StreamCache::OnTimer() {
@@ -34,7 +37,7 @@ void StreamCache::OnTimer() {
   for (size_t drops = 0; Oldest() != nullptr; ++drops) {
     if (Oldest()->used_ms_ + kIdleMs > timers_.now()) return timers_.Arm(timer_, kCheckMs);
     if (drops == kDropsMax) return timers_.Arm(timer_, 1);
-    Drop(*Oldest());
+    Drop(*Oldest(), true);
   }
 }
 

@@ -17,7 +17,8 @@ struct Context;
 /// when the budget is exceeded, and any after kIdleMs without use.
 ///
 /// Thread: that of the engine.
-/// Bound:  the budget, plus what the turns that are under way read and write.
+/// Bound:  the budget, plus what the turns that are under way read and write, and the entries
+///         of the old blocks in which consumers work.
 class StreamCache {
  public:
   static constexpr uint64_t kIdleMs = 5000;
@@ -32,7 +33,10 @@ class StreamCache {
 
     /// A stream that was in its turn when it had to drop its cache does so now.
     void EndTurn() {
-      if (std::exchange(must_drop_, false)) log_.DropCache();
+      if (std::exchange(must_drop_, false)) log_.DropCache(/*spares_readers=*/!is_idle_);
+      if (used_ms_ < checked_ms_ + kIdleMs) return;
+      checked_ms_ = used_ms_;
+      log_.pager().DropUnused();
     }
 
    private:
@@ -42,6 +46,8 @@ class StreamCache {
     store::MessageLog& log_;
     size_t bytes_ = 0;
     uint64_t used_ms_ = 0;
+    uint64_t checked_ms_ = 0;
+    bool is_idle_ = false;
     bool must_drop_ = false;
   };
 
@@ -56,7 +62,7 @@ class StreamCache {
 
  private:
   Entry* Oldest() { return static_cast<Entry*>(entries_.First()); }
-  void Drop(Entry& entry);
+  void Drop(Entry& entry, bool is_idle);
   void OnTimer();
 
   base::TimerWheel& timers_;

@@ -249,7 +249,7 @@ void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted);
 /// Not with settings that remove messages all over the log, each of which would load its block.
 inline bool PagesOldBlocks(const StreamConfig& config) {
   return config.storage == Storage::kFile && config.max_messages_per_subject <= 0 &&
-         !config.allow_message_ttl && !config.allow_schedules;
+         !config.allow_message_ttl && !config.allow_schedules && !config.allow_rollup;
 }
 
 /// One sentence for each setting that is accepted for compatibility but has no effect.

@@ -186,8 +186,7 @@ void StreamExpiry::Expire(uint64_t sequence) {
                              log_.subjects().Find(subject)->messages() == 1 &&
                              HeaderOf(message.headers, "Nats-Marker-Reason").empty() &&
                              HeaderOf(message.headers, "KV-Operation") != "PURGE";
-  stream_.Remove(sequence);
-  if (leaves_marker) writer_.StoreMarker(subject, sequence);
+  if (stream_.Remove(sequence) && leaves_marker) writer_.StoreMarker(subject, sequence);
 }
 
 }  // namespace martlet::jetstream

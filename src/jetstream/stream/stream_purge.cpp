@@ -58,7 +58,9 @@ class PurgeJob final : public StreamJob {
       for (const uint64_t sequence : found) {
         if (sequence >= end_) return true;
         if (!slice.has_room()) return false;
+        const uint64_t loads = log_.pager().loads();
         if (!stream_.PurgeOne(sequence)) return true;
+        stream_.context().steps += (log_.pager().loads() - loads) * kSliceSteps / 2;
         next_ = sequence + 1;
       }
       if (found.size() < kBatch) break;
@@ -84,8 +86,13 @@ void PurgeInSlices(Stream& stream, const PurgeRequest& request, OnPurged done) {
 }
 
 void PurgeNow(Stream& stream, const PurgeRequest& request) {
+  const store::ReadCheck reads(stream.log());
   PurgeJob job(stream, request, nullptr);
   while (!job.Continue(Slice(stream.context()))) base::Fiber::Yield();
+  if (!reads.failed()) return;
+  stream.RetryPurge(request.filter, request.below != 0
+                                        ? request.below
+                                        : stream.log().state().last_sequence + 1 - request.keep);
 }
 
 }  // namespace martlet::jetstream

@@ -33,7 +33,8 @@ using OnPurged = std::function<void(uint64_t, const ApiError&)>;
 /// returns. It is not called if the stream is closed first.
 void PurgeInSlices(Stream& stream, const PurgeRequest& request, OnPurged done);
 
-/// For a purge that has to be committed together with the message that asks for it.
+/// For a purge that has to be committed together with the message that asks for it. After a
+/// read error the rest follows later. REQUIRES: it keeps at most the stream's last message.
 void PurgeNow(Stream& stream, const PurgeRequest& request);
 
 }  // namespace martlet::jetstream

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jetstream/stream/stream.h"
+#include "jetstream/stream/stream_purge.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -77,8 +78,9 @@ class StreamRetention::SweepJob final : public StreamJob {
       for (const uint64_t sequence : found) {
         if (sequence > last_) return true;
         if (!slice.has_room()) return false;
-        ++owner_.stream_.context().steps;
+        const uint64_t loads = log.pager().loads();
         const store::Subject* const subject = log.SubjectOf(sequence);
+        owner_.stream_.context().steps += 1 + (log.pager().loads() - loads) * kSliceSteps / 2;
         if (subject == nullptr && log.Has(sequence)) return true;
         if (subject == nullptr) continue;
         if (owner_.config_.retention == Retention::kInterest ||
@@ -108,7 +110,7 @@ void StreamRetention::OnStored(std::string_view subject) {
   constexpr uint64_t kBesideJob = 16;
   const uint64_t removals = limits_jobs_ > 0 ? kBesideJob : UINT64_MAX;
   for (uint64_t i = 0; i < removals && RemoveExcessOf(subject); ++i) continue;
-  for (uint64_t i = 0; i < removals && RemoveExcess(); ++i) continue;
+  for (uint64_t i = 0; i < removals && !retry_timer_.armed() && RemoveExcess(); ++i) continue;
 }
 
 void StreamRetention::EnforceAllLimits(bool per_subject) {
@@ -140,6 +142,11 @@ bool StreamRetention::Remove(uint64_t sequence) {
   return is_removed;
 }
 
+void StreamRetention::RetryPurge(const std::string& filter, uint64_t below) {
+  failed_purges_[filter] = below;
+  OnReadError();
+}
+
 void StreamRetention::OnReadError() {
   Context& context = stream_.context();
   if (!retry_timer_.armed()) context.ArmAt(retry_timer_, context.now() + kReadRetryNs);
@@ -162,6 +169,8 @@ void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from, u
 void StreamRetention::CatchUp() {
   constexpr uint64_t kMessagesForSubject = 64;
   constexpr uint64_t kRangesMax = 64;
+  for (const auto& [filter, below] : std::exchange(failed_purges_, {}))
+    PurgeNow(stream_, {.filter = filter, .below = below});
   EnforceAllLimits(true);
   if (config_.retention == Retention::kLimits) return;
   if (log_.subjects().size() >

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <string_view>
 
 #include "jetstream/consumer/consumer_set.h"
@@ -33,6 +35,7 @@ class StreamRetention {
   void DropUnneeded(store::SubjectFilter filter, uint64_t from, uint64_t last = UINT64_MAX);
   /// Does all removals that a crash, a change of leader or a read error may have left undone.
   void CatchUp();
+  void RetryPurge(const std::string& filter, uint64_t below);
 
  private:
   class LimitsJob;
@@ -49,6 +52,7 @@ class StreamRetention {
   const store::MessageLog& log_;
   const ConsumerSet& consumers_;
   size_t limits_jobs_ = 0;
+  std::map<std::string, uint64_t> failed_purges_;  // at most one for each subject
   Timer retry_timer_ = Timer::Bind<&StreamRetention::CatchUp>(this);
 };
 

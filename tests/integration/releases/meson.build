@@ -7,6 +7,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
     'single-server': ['test_release_changes.py', 'single_server'],
     'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],
     'logins': ['test_release_logins.py', 'test'],
+    'old-blocks': ['test_release_old_blocks.py', 'test'],
     'mqtt': ['test_release_mqtt.py', 'test'],
   }
   if has_replication

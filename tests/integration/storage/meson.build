@@ -5,6 +5,7 @@ foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cl
       suite: ['integration', 'always'])
   endforeach
 endforeach
+test('old-blocks', python3, args: pytest + [files('test_old_blocks.py')], suite: 'integration')
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration')
 test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration')
 test('encoding', python3,
@@ -14,6 +15,7 @@ test('encoding', python3,
 
 # A sanitizer must be the first library, and needs descriptors of its own.
 if sanitizer == 'none'
+  test('memory-limit', python3, args: pytest + [files('test_memory_limit.py')], suite: 'integration')
   file_faults = shared_module('file-faults', 'file_faults.cpp', dependencies: dependency('dl'))
   test('file-faults', python3,
     args: pytest + [files('test_file_faults.py', 'test_store_descriptors.py')],

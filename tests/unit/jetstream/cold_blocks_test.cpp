@@ -168,5 +168,37 @@ TEST_F(ColdBlocks, LimitsApplyWhenTheDiskIsBack) {
   }
 }
 
+TEST_F(ColdBlocks, ARollupEndsWhenTheDiskIsBack) {
+  Configure("CREATE", "");
+  Fill();
+  Configure("UPDATE", R"(,"allow_rollup_hdrs":true)");
+  Refuse(250);
+  world_.Ask("s.1", "", "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n");
+  world_.Ask("s.1", "later");
+  EXPECT_TRUE(log().Has(251));
+  Heal();
+  EXPECT_EQ(log().state().messages, 302U);
+}
+
+TEST_F(ColdBlocks, ConsumersDoNotTakeEachOthersBlocks) {
+  Configure("CREATE", "");
+  Fill(3000);
+  for (int at = 0; at < 20; ++at) {
+    Api("CONSUMER.CREATE.S.c" + std::to_string(at),
+        R"({"stream_name":"S","config":{"durable_name":"c)" + std::to_string(at) + R"("}})");
+  }
+  for (uint64_t round = 0; round < 10; ++round) {
+    for (uint64_t at = 1; at <= 20; ++at)
+      Api("STREAM.MSG.GET.S", R"({"next_by_subj":"s.1","seq":)" + std::to_string(130 * at) + "}");
+  }
+  EXPECT_LE(log().pager().loads(), 20U);
+  EXPECT_TRUE(log().pager().has_cached());
+  for (int second = 0; second < 30; ++second) {
+    world_.Ask("s.1", "never idle");
+    world_.Pass(kSecondNs);
+  }
+  EXPECT_FALSE(log().pager().has_cached());
+}
+
 }  // namespace
 }  // namespace martlet::jetstream

@@ -48,5 +48,20 @@ TEST_F(ColdReplicas, ARollbackUndoesRemovalsInOldBlocks) {
   EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("differs from")));
 }
 
+TEST_F(ColdReplicas, ALeaderThatHasLostABlockPurgesNothingByGuess) {
+  store::SimulatedDisk& disk = *Leader().disk;
+  int blocks = 0;
+  for (const std::string& path : disk.Files()) {
+    if (path.starts_with("streams/") &&
+        (path.ends_with(".sum") || (path.ends_with(".log") && ++blocks == 3)))
+      disk.Remove(path);
+  }
+  world_.Ask("$JS.API.STREAM.PURGE.S", R"({"filter":"s.a"})");
+  ASSERT_TRUE(BecomeEqual());
+  for (uint64_t at = 2; at <= 300; at += 2)
+    EXPECT_TRUE(Leader().Find("S")->store().log()->Has(at)) << at;
+  EXPECT_THAT(world_.log, testing::HasSubstr("is repaired"));
+}
+
 }  // namespace
 }  // namespace martlet::jetstream
