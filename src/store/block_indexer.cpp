@@ -28,9 +28,10 @@ void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
   // Compactions without compression can begin alike. Then only a row can name the right summary.
   if (CheckRecord(begin, files_.seed()) == 0 ||
       ReadMark(begin) != (block.packed ? Mark::kPacked : Mark::kReached)) {
-    if (!for_row) return;
+    if (!for_row || block.written < kPageBytes) return;
     begin.assign(BlockSummary::kBeginBytes, '\xFE');
   }
+  block.is_summarized = true;
   BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
                           .covered = block.written,
                           .last_sequence = last_sequence,
@@ -77,9 +78,10 @@ bool BlockIndexer::IsWorthPaging() const {
          index_.state().messages > kMessagesForSubject * index_.subjects().size();
 }
 
-void BlockIndexer::IndexOld(size_t count_max, bool writes) {
+void BlockIndexer::IndexOld(size_t count_max, bool writes, uint64_t below) {
   if (!IsWorthPaging()) return;
   for (size_t at = blocks_.BlockOf(passed_) + 1; IsOld(at) && count_max > 0; ++at, --count_max) {
+    if (blocks_[at].first >= below) break;
     passed_ = blocks_[at].first;
     Index(blocks_[at], writes);
   }
@@ -112,16 +114,17 @@ void BlockIndexer::Index(LogBlock& block, bool writes) {
 }
 
 void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
-  constexpr size_t kSmallBytes = 1024;
+  // A small row spares a start more than it takes, unless the block is tiny.
+  const uint64_t small_bytes = std::min<uint64_t>(block.live_bytes / 4, 1024);
   std::string text = row.Write();
-  if (text.size() > std::max(block.written / kBlockBytesForIndexByte, kSmallBytes) ||
-      !HasRoomForEachBlock(text.size())) {
-    return;
-  }
-  // A crash can take pages from a file and leave its version. Only a summary shows a sync.
-  if ((block.summary_checksum == 0 || block.has_marks) && !files_.SyncOne(block.first)) return;
+  if (text.size() > std::max(block.written / kBlockBytesForIndexByte, small_bytes)) return;
+  // New blocks are stopped by a full disk, but the first start indexes a whole store.
+  if (!block.is_summarized && !HasRoomForEachBlock(text.size())) return;
+  // A crash can take pages from a file and leave its version. A summary shows a sync.
+  const bool lacks_summary = !block.is_summarized && block.summary_checksum == 0;
+  if ((lacks_summary || block.has_marks) && !files_.SyncOne(block.first)) return;
   block.has_marks = false;
-  if (block.summary_checksum == 0 && HasRoomForEachBlock(block.written / kBlockBytesForIndexByte)) {
+  if (lacks_summary && HasRoomForEachBlock(block.written / kBlockBytesForIndexByte)) {
     Summarize(block, /*for_row=*/true);
     row.summary_checksum = block.summary_checksum;
     text = row.Write();

@@ -28,7 +28,9 @@ class BlockIndexer {
   void Summarize(LogBlock& block, bool for_row = false);
   /// Indexes up to so many of the blocks that have grown old. Without `writes` they are only paged
   /// out.
-  void IndexOld(size_t count_max, bool writes = true);
+  void IndexOld(size_t count_max, bool writes, uint64_t below = UINT64_MAX);
+  /// How many blocks that has not reached.
+  size_t backlog() const { return blocks_.size() - blocks_.BlockOf(passed_); }
 
   /// Lists the old blocks without a valid row, if they have not changed since the last call.
   void FindOutdated(bool idle);

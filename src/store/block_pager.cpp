@@ -25,7 +25,7 @@ bool BlockPager::Load(LogBlock& block) {
     }
     // The next search for waste then replaces the summary.
     if (!read->is_from_summary && std::exchange(block.summary_checksum, 0) != 0)
-      block.is_indexed = false;
+      block.is_indexed = block.is_summarized = false;
     cached_.push_back(block.first);
     Trim();
   }

@@ -52,13 +52,23 @@ void PutCompact(const std::vector<BlockSummary::Entry>& entries, std::string& ou
   }
 }
 
-bool TakeCompact(std::string_view& from, size_t count, std::vector<BlockSummary::Entry>& entries) {
+[[gnu::flatten]] bool TakeCompact(std::string_view& from, size_t count,
+                                  std::vector<BlockSummary::Entry>& entries) {
   if (count > from.size() / BlockSummary::kCompactEntryBytes) return false;
   entries.resize(count);
   bool is_valid = true;
+  std::string_view rest = from;  // stays in registers
   const auto take = [&] {
+    // Nearly all have one byte, and a reader of old messages spends its time here.
+    if (!rest.empty() && static_cast<uint8_t>(rest.front()) < 0x80) {
+      const auto number = static_cast<uint8_t>(rest.front());
+      rest.remove_prefix(1);
+      return uint32_t{number};
+    }
     uint64_t number = 0;
+    from = rest;
     is_valid &= base::TakeUvarint(from, number) && number <= UINT32_MAX;
+    rest = from;
     return static_cast<uint32_t>(number);
   };
   BlockSummary::Entry before = {};
@@ -70,6 +80,7 @@ bool TakeCompact(std::string_view& from, size_t count, std::vector<BlockSummary:
     entry.subject = take();
     before = entry;
   }
+  from = rest;
   return is_valid;
 }
 

@@ -274,7 +274,7 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   block.begin = block.written = records.size();
   block.FreeRecords();
   block.summary_checksum = 0;
-  block.is_indexed = false;
+  block.is_indexed = block.is_summarized = false;
   block.damaged |= damaged;
   block.packed = packer.has_value();
   const bool has_frames = block.packed || files_->cipher() != nullptr;

@@ -51,14 +51,15 @@ struct LogBlock {
   uint32_t messages = 0;
   uint32_t summary_checksum = 0;  // 0: this version of the file has no summary
   bool has_file = false;
-  bool changed = false;     // since the last commit
-  bool lasting = false;     // and one of the changes must be durable
-  bool damaged = false;     // the file may have something else
-  bool packed = false;      // it has compressed frames
-  bool has_marks = false;   // of removals, which may not be synced
-  bool is_indexed = false;  // the BlockIndexer has seen it as it is
-  bool has_row = false;     // so it was durable then
-  bool is_quiet = false;    // no removal since the last search for outdated rows
+  bool changed = false;        // since the last commit
+  bool lasting = false;        // and one of the changes must be durable
+  bool damaged = false;        // the file may have something else
+  bool packed = false;         // it has compressed frames
+  bool has_marks = false;      // of removals, which may not be synced
+  bool is_summarized = false;  // in this run, if that was worth it; so it is durable
+  bool is_indexed = false;     // the BlockIndexer has seen it as it is
+  bool has_row = false;        // so it was durable then
+  bool is_quiet = false;       // no removal since the last search for outdated rows
 
   uint64_t bytes() const { return begin + records.size(); }
   /// All records of a block in memory.

@@ -58,7 +58,9 @@ bool LogCommitter::Commit(bool sync) {
   // there. And that may only go after a sync.
   sync |= blocks_.doomed() > 0 || scrub_due_ ||
           full_.size() + sparse_.size() + empty_.size() > kUntidyMax;
-  return Conclude(WriteChanges(), sync) && (!sync || TidyUp());
+  if (!Conclude(WriteChanges(), sync)) return false;
+  if (!sync) IndexSynced(1);
+  return !sync || TidyUp();
 }
 
 LogSavepoint LogCommitter::TakeSavepoint() const {
@@ -95,6 +97,7 @@ bool LogCommitter::CommitUpTo(const LogSavepoint& savepoint) {
   });
   committed_ = savepoint.last_sequence;
   ++generation_;
+  IndexSynced(1);
   return true;
 }
 
@@ -345,11 +348,17 @@ bool LogCommitter::TidyUp() {
     if (blocks_.AwaitsPacking(*block) && !block->changed) blocks_.Compact(*block);
     indexer_->Summarize(*block);
   }
-  // A row would hide the mark of a pending erasure from the next start.
-  indexer_->IndexOld(filled + 1, unscrubbed_.empty());
+  // A replica syncs many blocks at once. Its next writes take one each, for shorter pauses.
+  constexpr size_t kBacklogMax = 40;
+  IndexSynced(files_->has_journal() || indexer_->backlog() > kBacklogMax ? filled + 1 : 1);
   if (unscrubbed_.empty() && sparse_.empty()) indexer_->IndexOutdated();
   if (blocks_.doomed() > 0) indexer_->manifest().DropUnused(blocks_);
   return blocks_.RemoveDoomed();
+}
+
+// A row would hide the mark of a pending erasure from the next start.
+void LogCommitter::IndexSynced(size_t count_max) {
+  indexer_->IndexOld(count_max, unscrubbed_.empty(), full_.empty() ? UINT64_MAX : full_.front());
 }
 
 // A failure is none of the commit: a block with a bad sector would stop all writing for good.

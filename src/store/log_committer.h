@@ -124,6 +124,7 @@ class LogCommitter {
   void NoteCommitted();
   void NoteWaste(LogBlock& block);
   void Scrub();
+  void IndexSynced(size_t count_max);
 
   BlockFiles* const files_;
   LogBlocks& blocks_;

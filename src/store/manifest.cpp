@@ -30,8 +30,8 @@ std::string SealContext(uint32_t seed, uint64_t block, uint64_t version) {
          std::to_string(version);
 }
 
-// The newest one of each block, up to the first damage.
-std::map<uint64_t, StoredRow> SplitRows(std::string_view text, uint32_t seed) {
+// The newest one of each block, up to the first damage, which stays in `text`.
+std::map<uint64_t, StoredRow> SplitRows(std::string_view& text, uint32_t seed) {
   std::map<uint64_t, StoredRow> rows;
   for (RowHead head; text.size() >= sizeof head; text.remove_prefix(head.bytes)) {
     std::memcpy(&head, text.data(), sizeof head);
@@ -86,13 +86,15 @@ bool Manifest::Clean(Segments::iterator segment, Rows& rows, uint64_t erased) {
   const uint64_t name = segment->first;
   std::string text;
   if (!files_.LoadSegment(name, text)) text.clear();
-  const std::map<uint64_t, StoredRow> stored = SplitRows(text, files_.seed());
+  std::string_view damaged = text;
+  const std::map<uint64_t, StoredRow> stored = SplitRows(damaged, files_.seed());
   std::vector<uint64_t> blocks;
   for (const auto& [block, row] : stored) {
     if (block != erased && SegmentOf(block) == segment) blocks.push_back(block);
   }
   const std::vector<uint64_t> versions = files_.Versions(blocks);
   std::string valid;
+  size_t outdated = stored.size();
   for (size_t at = 0; at < blocks.size(); ++at) {
     const auto [version, bytes] = stored.at(blocks[at]);
     segment->second.last_block = std::max(segment->second.last_block, blocks[at]);
@@ -104,13 +106,16 @@ bool Manifest::Clean(Segments::iterator segment, Rows& rows, uint64_t erased) {
       continue;
     }
     valid += bytes;
+    --outdated;
     rows[blocks[at]] = std::move(row);
   }
-  segment->second.bytes = segment->second.valid_bytes = valid.size();
-  if (!valid.empty() && ((valid.size() == text.size() && erased == 0) ||
-                         files_.WriteSegment(name, 0, valid, /*sync=*/erased != 0))) {
+  // An outdated row may name a subject that an earlier release has erased.
+  const bool stays = outdated == 0 && damaged.empty() && erased == 0 &&
+                     text.size() <= std::max(valid.size() * 3 / 2, SegmentBytes());
+  segment->second.valid_bytes = valid.size();
+  segment->second.bytes = stays ? text.size() : valid.size();
+  if (!valid.empty() && (stays || files_.WriteSegment(name, 0, valid, /*sync=*/erased != 0)))
     return true;
-  }
   segment->second.bytes = 0;
   if (!files_.RemoveSegment(name)) return false;
   segments_.erase(segment);

@@ -47,7 +47,7 @@ class Manifest {
   size_t SegmentBytes() const { return std::max(files_.block_bytes() / 16, kPageBytes); }
   Segments::iterator SegmentOf(uint64_t block);
   std::string Encode(uint64_t block, uint64_t version, std::string_view row) const;
-  /// Rewrites a segment if it has other bytes than its valid `rows`. It may be erased.
+  /// Reads the valid `rows` of a segment, and rewrites or removes it to drop the others.
   bool Clean(Segments::iterator segment, Rows& rows, uint64_t erased = 0);
 
   BlockFiles& files_;

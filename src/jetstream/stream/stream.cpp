@@ -115,8 +115,7 @@ void Stream::EndTurn() {
   sources_.OfferOriginGets();
   ReportUsage();
   if (context_.wants_first_time) (void)log_.FirstTime();
-  storage_.shared_log()->pager().set_readers(consumers_.size());
-  storage_.EndTurn();
+  storage_.EndTurn(consumers_.size());
 }
 
 std::string Stream::Load(const std::vector<ConsumerRecord>& consumers) {

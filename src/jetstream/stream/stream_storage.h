@@ -89,7 +89,8 @@ class StreamStorage {
   void NoteRemoval() {
     if (files_ != nullptr) housekeeper_.OnRemoved();
   }
-  void EndTurn() {
+  void EndTurn(size_t consumers) {
+    log_.pager().set_readers(consumers);
     if (files_ == nullptr) positions_.OnCommitted();
     cached_.EndTurn();
   }

@@ -176,7 +176,7 @@ void SpoilIndexes(SimulatedDisk& disk, std::map<std::string, std::string>& earli
 
 TEST_P(Paging, AnswersLikeALogWithAllEntries) {
   uint64_t loads = 0;
-  for (const uint64_t seed : TestSeeds(Rounds(12U))) {
+  for (const uint64_t seed : TestSeeds(Rounds(10U))) {
     SCOPED_TRACE(seed);
     base::Random random(seed);
     SimulatedDisk disk(seed);

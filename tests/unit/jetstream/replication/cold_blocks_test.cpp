@@ -29,6 +29,7 @@ TEST_F(ColdReplicas, AFollowerThatCannotReadAppliesTheRemovalLater) {
     EXPECT_FALSE(follower.Find("S")->store().is_loaded());
     follower.disk->Heal();
     EXPECT_TRUE(BecomeEqual());
+    world_.Pass(30'000);  // or a pending write would meet the next fault first
   }
   EXPECT_EQ(Messages(), 300U);
   EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("differs from")));
