@@ -21,9 +21,9 @@ constexpr size_t kBlockBytesForIndexByte = 8;
 // Not worth it where messages are hardly larger than what is told of them.
 void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
   const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
-  std::string begin;
+  std::string begin = std::exchange(block.first_mark, {});
   if (block.damaged || block.cold != nullptr ||
-      !files_.Load(block.first, begin, 0, RecordBytes({}, {}, {})))
+      (begin.empty() && !files_.Load(block.first, begin, 0, RecordBytes({}, {}, {}))))
     return;
   // Compactions without compression can begin alike. Then only a row can name the right summary.
   if (CheckRecord(begin, files_.seed()) == 0 ||
@@ -35,7 +35,7 @@ void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
   BlockSummary summary = {.begin = std::string_view(begin).substr(0, BlockSummary::kBeginBytes),
                           .covered = block.written,
                           .last_sequence = last_sequence,
-                          .last_time_ns = 0,
+                          .last_time_ns = block.last_time_ns.value_or(0),
                           .entries = {},
                           .subjects = {},
                           .saved_bytes = block.saved_bytes};
@@ -62,7 +62,7 @@ void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
   }
   summary.is_compact = !is_worth(sizeof(BlockSummary::Entry));
   StoredMessage last;
-  if (!summary.entries.empty()) {
+  if (!block.last_time_ns && !summary.entries.empty()) {
     if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;
     summary.last_time_ns = last.time_ns;
   }

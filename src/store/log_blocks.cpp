@@ -274,6 +274,7 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   block.begin = block.written = records.size();
   block.FreeRecords();
   block.summary_checksum = 0;
+  block.first_mark.clear();
   block.is_indexed = block.is_summarized = false;
   block.damaged |= damaged;
   block.packed = packer.has_value();

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +43,9 @@ struct LogBlock {
   std::string records;              // those at the end
   /// In memory, since an upgrade: all records, in the place of `records`. It takes no further ones.
   std::unique_ptr<MappedBytes> mapped;
+  /// Known for a block of this run. They spare its summary two reads.
+  std::string first_mark;
+  std::optional<int64_t> last_time_ns;
   uint64_t begin = 0;       // where `records` begins in the file
   uint64_t written = 0;     // how much of the file has been written
   uint64_t late_bytes = 0;  // after that: committed, but only the journal has them

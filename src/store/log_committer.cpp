@@ -29,6 +29,7 @@ void LogCommitter::OnBlockStarted() {
   std::erase(changed_, blocks_.back().first);
   if (blocks_.size() < 2) return;
   LogBlock& full = blocks_[blocks_.size() - 2];
+  full.last_time_ns = state().last_time_ns;
   if (!full.changed) NoteWaste(full);
   full_.push_back(full.first);
 }
@@ -115,7 +116,9 @@ bool LogCommitter::CreateFile(LogBlock& block) {
     block.written = offer.mapped().bytes;
     return block.has_file = true;
   }
-  return block.has_file = files_->Create(block.first);
+  block.has_file = files_->Create(block.first);
+  if (block.has_file) block.first_mark = block.records.substr(0, RecordBytes({}, {}, {}));
+  return block.has_file;
 }
 
 size_t LogCommitter::UncommittedBytes() const {
