@@ -14,8 +14,9 @@ void Trimmer::Watch() {
 
 void Trimmer::WatchStreams(int64_t bytes) {
   // Freed memory counts against the limit until the heap is trimmed.
-  const bool is_short = shard_.context().outbox.interconnect().memory().is_short();
-  if ((shrink_detector_.HasShrunk(bytes) || is_short) == shrink_timer_.armed()) return;
+  const bool is_tight =
+      shard_.context().outbox.interconnect().memory().level() != base::MemoryLevel::kEnough;
+  if ((shrink_detector_.HasShrunk(bytes) || is_tight) == shrink_timer_.armed()) return;
   if (shrink_timer_.armed()) return shrink_timer_.Disarm();
   shard_.context().timers.Arm(shrink_timer_, ShrinkDetector::kDelayMs);
 }

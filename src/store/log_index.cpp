@@ -125,12 +125,13 @@ LogIndex::Found LogIndex::FindEntry(uint64_t sequence) const {
 }
 
 bool LogIndex::Read(uint64_t sequence, StoredMessage& message) const {
-  Found found = Find(sequence);
-  if (found.block != nullptr && found.entry == nullptr) {
-    if (blocks_.ReadCold(*found.block, sequence, message)) return true;
-    found = FindEntry(sequence);
+  auto [block, entry] = Find(sequence);
+  if (block == nullptr) return false;
+  if (entry == nullptr) {
+    if (blocks_.ReadCold(*block, sequence, message)) return true;
+    entry = FindEntry(sequence).entry;
   }
-  return found.entry != nullptr && blocks_.Read(*found.block, *found.entry, message);
+  return entry != nullptr && blocks_.Read(*block, *entry, message);
 }
 
 bool LogIndex::HasHeaders(uint64_t sequence) const {

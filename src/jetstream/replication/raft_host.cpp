@@ -11,10 +11,17 @@ namespace martlet::jetstream {
 namespace {
 
 // The shards divide the server's memory and files.
-raft::Tuning TuningFor(unsigned shards) {
+raft::Tuning TuningFor(unsigned shards, uint64_t memory_limit) {
   raft::Tuning tuning;
   tuning.log_bytes = std::max(tuning.log_bytes / shards, 3 * tuning.segment_bytes);
   tuning.node_kept_bytes = std::max(tuning.node_kept_bytes / shards, 2 * tuning.group_kept_bytes);
+  if (memory_limit == 0) return tuning;
+  // A start holds the log in memory beside the streams, which may fill most of the limit.
+  const uint64_t share = std::max(memory_limit / 16 / shards, uint64_t{4} << 20);
+  tuning.log_bytes = std::min(tuning.log_bytes, share);
+  tuning.segment_bytes = std::min(tuning.segment_bytes, share / 3);
+  tuning.node_kept_bytes = std::min(tuning.node_kept_bytes, 2 * share);
+  tuning.group_kept_bytes = std::min(tuning.group_kept_bytes, share);
   return tuning;
 }
 
@@ -24,7 +31,8 @@ void RaftHost::Reset(const Membership& membership) {
   raft::Surroundings& surroundings = *this;
   const unsigned shards = engine_.directory.shards();
   node_.emplace(surroundings, engine_.disk, membership.cluster, membership.server,
-                engine_.random.Next(), TuningFor(shards), raft::ShardPlace{engine_.shard, shards});
+                engine_.random.Next(), TuningFor(shards, engine_.host.Memory().limit_bytes()),
+                raft::ShardPlace{engine_.shard, shards});
 }
 
 void RaftHost::Work() {

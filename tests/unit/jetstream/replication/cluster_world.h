@@ -72,6 +72,7 @@ class ClusterWorld {
                   std::string_view /*group*/) override {
       return server_.IsWanted(account, subject, audience);
     }
+    const base::MemoryGuard& Memory() override { return server_.memory; }
     bool IsCongested() override { return false; }
     void WantWork() override { wants_work = true; }
     void WakeShard(unsigned shard) override;
@@ -125,6 +126,7 @@ class ClusterWorld {
     const std::string name;
     std::unique_ptr<store::SimulatedDisk> disk;
     Settings settings;
+    base::MemoryGuard memory;
     ServerId id = 0;
     unsigned shard_count = 1;           // from the next start on
     bool joins = true;                  // false: it starts as a single server

@@ -53,6 +53,23 @@ TEST_F(Payloads, LeaderAndFollowersWriteThemOnce) {
   EXPECT_TRUE(BecomeEqual());
 }
 
+TEST_F(Payloads, TheLogThatAStartReadsFollowsTheMemoryLimit) {
+  constexpr uint64_t kLimitBytes = uint64_t{64} << 20;
+  for (Server& server : world_.servers) server.memory.SetLimit(kLimitBytes);
+  Create();
+  for (int burst = 0; burst < 20; ++burst) Burst(16);
+  for (const Server& server : world_.servers) {
+    uint64_t bytes = 0;
+    std::string text;
+    for (const std::string& path : server.disk->Files()) {
+      if (path.starts_with("raft/") && server.disk->ReadIfPresent(path, SIZE_MAX, text))
+        bytes += text.size();
+    }
+    EXPECT_LT(bytes, kLimitBytes / 7);
+  }
+  EXPECT_TRUE(BecomeEqual());
+}
+
 TEST_F(Payloads, TheyOutlastAPowerCutOfAllServers) {
   Create();
   // With the limit, removals go to the same block as the messages.
