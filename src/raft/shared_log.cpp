@@ -257,6 +257,8 @@ bool SharedLog::BeginSegment() {
   file_ = std::move(file);
   file_bytes_ = 0;
   segments_.push_back({next_segment_++, next_batch_, 0});
+  // A small log can fill several times before the next tick.
+  review_due_ |= segments_.size() * tuning_.segment_bytes > tuning_.log_bytes;
   state_changed_ = true;
   wants_segment_ = false;
   return true;

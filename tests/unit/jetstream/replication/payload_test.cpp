@@ -65,7 +65,8 @@ TEST_F(Payloads, TheLogThatAStartReadsFollowsTheMemoryLimit) {
       if (path.starts_with("raft/") && server.disk->ReadIfPresent(path, SIZE_MAX, text))
         bytes += text.size();
     }
-    EXPECT_LT(bytes, kLimitBytes / 7);
+    // A sixteenth, and the segments that fill while a checkpoint frees the oldest.
+    EXPECT_LT(bytes, kLimitBytes / 16 + (8 << 20));
   }
   EXPECT_TRUE(BecomeEqual());
 }
