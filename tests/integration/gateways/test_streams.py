@@ -221,7 +221,10 @@ def test_consumers_work_from_every_server_and_behind_a_leaf(stage, mix):
         subjects = []
         while len(subjects) < 40:
             message = client.next()
-            if message.reply:
+            # The first delivery can overtake the interest in its acks, which may come by way of another member.
+            if message.body and not subjects:
+                client.insist(message.reply, b"+ACK")
+            elif message.reply:
                 client.publish(message.reply, b"")
             if message.body:
                 subjects.append(message.subject)
