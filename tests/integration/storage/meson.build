@@ -23,6 +23,12 @@ if sanitizer == 'none'
     suite: 'integration', priority: 1)
 endif
 
+if sanitizer == 'none'
+  test('long-real-power-cuts', python3,
+    args: pytest + ['--full', files('test_real_power_cuts.py')] + (has_replication ? [] : ['-k', 'alone']),
+    suite: 'long', is_parallel: false, timeout: 7200)
+endif
+
 if is_variable('forgetful_disk')
   test('hung-disk', python3, args: pytest + [files('test_hung_disk.py')],
     env: {'MARTLET_FORGETFUL_DISK': forgetful_disk.full_path()}, depends: forgetful_disk,
