@@ -97,12 +97,21 @@ void SharedLog::Enqueue(const MemberPtr& member) {
   if (!std::exchange(member->queued, true)) queue_.push_back(member);
 }
 
+uint64_t SharedLog::Bytes() const {
+  uint64_t bytes = 0;
+  for (const Segment& segment : segments_) bytes += segment.size();
+  return bytes;
+}
+
+void SharedLog::NoteCheckpoint() {
+  may_free_ = true;
+  review_due_ |= Bytes() > tuning_.log_bytes;
+}
+
 bool SharedLog::IsDrainDue() const {
   if (drain_at_ != kNever) return ticks_ >= drain_at_ || quiet_ticks_ >= kDrainTicks;
   if (quiet_ticks_ != kDrainTicks) return false;
-  uint64_t bytes = 0;
-  for (const Segment& segment : segments_) bytes += segment.size();
-  return bytes > tuning_.idle_log_bytes || segments_.size() > 2;
+  return Bytes() > tuning_.idle_log_bytes || segments_.size() > 2;
 }
 
 void SharedLog::Tick() {
@@ -128,6 +137,7 @@ bool SharedLog::has_writes() const {
 }
 
 bool SharedLog::Write() {
+  if (review_due_) Review();
   writing_ = true;
   const bool written = WriteQueued() && FreeSegments();
   writing_ = false;
@@ -258,7 +268,7 @@ bool SharedLog::BeginSegment() {
   file_bytes_ = 0;
   segments_.push_back({next_segment_++, next_batch_, 0});
   // A small log can fill several times before the next tick.
-  review_due_ |= segments_.size() * tuning_.segment_bytes > tuning_.log_bytes;
+  review_due_ |= Bytes() + tuning_.segment_bytes > tuning_.log_bytes;
   state_changed_ = true;
   wants_segment_ = false;
   return true;

@@ -46,7 +46,7 @@ class SharedLog {
   /// The member has changed.
   void Queue(const MemberPtr& member);
   /// A checkpoint may have made segments unnecessary.
-  void NoteCheckpoint() { may_free_ = true; }
+  void NoteCheckpoint();
   /// The present segments have bytes that must not stay, however small the log is.
   void DrainSoon() { drain_at_ = std::min(drain_at_, ticks_ + kDrainDelayTicks); }
 
@@ -105,6 +105,7 @@ class SharedLog {
   bool WriteBatch(const std::vector<LogRecord>& records);
   bool BeginSegment();
   bool SaveState();
+  uint64_t Bytes() const;
   bool IsDrainDue() const;
   void Review();
   uint64_t PressedBelow() const;

@@ -30,7 +30,7 @@ enum class Rule : uint8_t {
   kSeededTimeout,
 };
 
-/// Only tests change these.
+/// The defaults are for one shard without a memory limit.
 struct Tuning {
   uint64_t segment_bytes = uint64_t{32} << 20;
   uint64_t log_bytes = uint64_t{256} << 20;        // above it, the oldest segments must go

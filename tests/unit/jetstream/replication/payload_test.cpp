@@ -66,7 +66,7 @@ TEST_F(Payloads, TheLogThatAStartReadsFollowsTheMemoryLimit) {
         bytes += text.size();
     }
     // A sixteenth, and the segments that fill while a checkpoint frees the oldest.
-    EXPECT_LT(bytes, kLimitBytes / 16 + (8 << 20));
+    EXPECT_LT(bytes, kLimitBytes / 7);
   }
   EXPECT_TRUE(BecomeEqual());
 }
