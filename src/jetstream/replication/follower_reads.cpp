@@ -13,21 +13,29 @@ namespace martlet::jetstream {
 // term, whereas a hand-over begins the next one at once.
 void FollowerReads::Offer() {
   constexpr uint64_t kElectionMs = 500;
+  constexpr uint64_t kInTouchMs = 10'000;
   const raft::Group& group = replica_.group();
   if (!strand_.settings.options.replica_reads || !replica_.store().config().allow_direct ||
       replica_.store().head().damaged || cluster_.hands_over() || !replica_.Unfitness().empty())
     return Stop();
   if (group.leader() != 0 && !group.is_leader() && group.applied().term == group.term()) {
     current_term_ = group.term();
-    stops_at_ = kNotDue;
+    current_until_ = kNotDue;
     if (!direct_get_)
       direct_get_.emplace(strand_, strand_.engine.find_account(replica_.key().account)->id());
     return;
   }
   if (!direct_get_) return;
-  stops_at_ = std::min(stops_at_, replica_.now() + kElectionMs);
-  if (group.term() != current_term_ + 1 || replica_.now() >= stops_at_) return Stop();
-  replica_.FollowAt(stops_at_);
+  current_until_ = std::min(current_until_, replica_.now());
+  // On slow disks an election takes any time, but nothing is committed before its winner is heard.
+  const bool is_in_touch = group.leader() != 0 ||
+                           std::ranges::all_of(group.applied().members.voters, [&](MemberId voter) {
+                             return cluster_.servers().IsOnline(raft::ServerOf(voter));
+                           });
+  if (group.term() == current_term_ ||
+      replica_.now() >= current_until_ + (is_in_touch ? kInTouchMs : kElectionMs))
+    return Stop();
+  replica_.FollowAt(replica_.now() + cluster_.TickMs());
 }
 
 bool FollowerReads::Read(uint64_t sequence, store::StoredMessage& message) {

@@ -24,8 +24,8 @@ class FollowerReads : private ReplicaPart {
 
  private:
   std::optional<DirectGet> direct_get_;
-  uint64_t current_term_ = 0;    // in which it was last current
-  uint64_t stops_at_ = kNotDue;  // in the election after that term
+  uint64_t current_term_ = 0;  // in which it was last current
+  uint64_t current_until_ = kNotDue;
   bool has_misread_ = false;
 };
 

@@ -404,6 +404,21 @@ TEST_F(WaitingPulls, GetTheRestOfTheirBatchFromTheNextLeader) {
   EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b", "c"}));
 }
 
+TEST_F(WaitingPulls, AreServedOnceAfterStepDownsAndAKill) {
+  Begin("explicit");
+  Pull(3);
+  Publish("a");
+  for (int change = 0; change < 2 || IndexOf(Leader()) == via_; ++change) {
+    world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S");
+    world_.Pass(500);
+  }
+  KillLeader();
+  EXPECT_EQ(Statuses("408"), 0);
+  for (const char* const body : {"b", "c", "d"}) Publish(body);
+  world_.Pass(1000);
+  EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b", "c"}));
+}
+
 TEST_F(WaitingPulls, SurviveARestartOfTheFollowers) {
   Begin("none");
   Pull(2);
@@ -627,6 +642,22 @@ TEST(Transfer, NoClientNoticesThatTheSuccessorStopsMeanwhile) {
     cluster.traffic.Stop();
     return cluster.traffic.longest_wait_ms() < 1000 ? cluster.traffic.CheckAll() : "a long pause";
   });
+}
+
+// Each round stalls the disks at another moment of the election.
+TEST_F(Scenario, ReplicaReadsGoOnThroughASlowStepDown) {
+  for (Server& server : world_.servers) server.settings.options.replica_reads = true;
+  Create(R"("num_replicas":3,"allow_direct":true)");
+  Publish("a");
+  for (uint64_t moment = 0; moment < 40; moment += 2) {
+    world_.Request(0, "$JS.API.STREAM.LEADER.STEPDOWN.S", {}, {}, 100, [](const Answer&) {});
+    world_.Pass(moment);
+    for (Server& server : world_.servers) server.HangDiskUntil(world_.now() + 900);
+    for (int step = 0; step < 150; ++step) {
+      ASSERT_TRUE(world_.Publish(0, {.subject = "$JS.API.DIRECT.GET.S"})) << moment << " " << step;
+      world_.Pass(10);
+    }
+  }
 }
 
 TEST_F(Scenario, AMirrorDoesNotWaitForItsRetryAfterAStepDown) {
