@@ -33,17 +33,17 @@ class Part {
 
   /// What is wrong with it; empty: nothing.
   std::string Read(std::string_view whole, uint64_t& nanos) {
-    std::string invalid = "time: invalid duration " + GoQuote(whole);
-    if (rest_.empty() || !(rest_[0] == '.' || IsDigit(rest_[0]))) return invalid;
+    const auto invalid = [&] { return "time: invalid duration " + GoQuote(whole); };
+    if (rest_.empty() || !(rest_[0] == '.' || IsDigit(rest_[0]))) return invalid();
     const size_t before = rest_.size();
-    if (!ReadInteger()) return invalid;
+    if (!ReadInteger()) return invalid();
     const bool digits_before = rest_.size() != before;
     bool digits_behind = false;
     if (!rest_.empty() && rest_[0] == '.') {
       rest_.remove_prefix(1);
       digits_behind = ReadFraction();
     }
-    if (!digits_before && !digits_behind) return invalid;
+    if (!digits_before && !digits_behind) return invalid();
 
     size_t unit_bytes = 0;
     while (unit_bytes < rest_.size() && rest_[unit_bytes] != '.' && !IsDigit(rest_[unit_bytes])) {
@@ -54,13 +54,13 @@ class Part {
     rest_.remove_prefix(unit_bytes);
     for (const Unit& unit : kUnits) {
       if (unit.name != name) continue;
-      if (integer_ > kTooLarge / unit.nanos) return invalid;
+      if (integer_ > kTooLarge / unit.nanos) return invalid();
       nanos = integer_ * unit.nanos;
       if (fraction_ > 0) {
         nanos += static_cast<uint64_t>(static_cast<double>(fraction_) *
                                        (static_cast<double>(unit.nanos) / scale_));
       }
-      return nanos > kTooLarge ? invalid : "";
+      return nanos > kTooLarge ? invalid() : "";
     }
     return "time: unknown unit " + GoQuote(name) + " in duration " + GoQuote(whole);
   }
@@ -104,21 +104,21 @@ class Part {
 }  // namespace
 
 absl::StatusOr<std::chrono::nanoseconds> ParseGoDuration(std::string_view text) {
-  const std::string invalid = "time: invalid duration " + GoQuote(text);
+  const auto invalid = [&] { return "time: invalid duration " + GoQuote(text); };
   std::string_view rest = text;
   const bool negative = rest.starts_with('-');
   if (negative || rest.starts_with('+')) rest.remove_prefix(1);
   if (rest == "0") return std::chrono::nanoseconds(0);
-  if (rest.empty()) return absl::InvalidArgumentError(invalid);
+  if (rest.empty()) return absl::InvalidArgumentError(invalid());
   uint64_t sum = 0;
   while (!rest.empty()) {
     uint64_t nanos = 0;
     const std::string error = Part(rest).Read(text, nanos);
     if (!error.empty()) return absl::InvalidArgumentError(error);
     sum += nanos;
-    if (sum > kTooLarge) return absl::InvalidArgumentError(invalid);
+    if (sum > kTooLarge) return absl::InvalidArgumentError(invalid());
   }
-  if (!negative && sum >= kTooLarge) return absl::InvalidArgumentError(invalid);
+  if (!negative && sum >= kTooLarge) return absl::InvalidArgumentError(invalid());
   return std::chrono::nanoseconds(static_cast<int64_t>(negative ? 0 - sum : sum));
 }
 
