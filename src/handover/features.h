@@ -17,11 +17,13 @@ inline constexpr Features kMqtt = 1U << 4U;
 inline constexpr Features kGateways = 1U << 5U;
 /// It uses the blocks of memory streams where they are; see jetstream::KeptMemory.
 inline constexpr Features kMappedStreams = 1U << 8U;
+/// It takes all recent message ids in chunks; see jetstream::RecentIds.
+inline constexpr Features kIdChunks = 1U << 9U;
 /// No binary has it: for a state that cannot be exported.
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures =
-    kMappedStreams | kWebsocket | kTls | kLeafLinks | kRaftConnections | kMqtt | kGateways;
+inline constexpr Features kOwnFeatures = kIdChunks | kMappedStreams | kWebsocket | kTls |
+                                         kLeafLinks | kRaftConnections | kMqtt | kGateways;
 
 }  // namespace martlet::handover

@@ -211,15 +211,16 @@ void Account::Unload(Stream& stream) {
 std::string Account::Restore(Context& context, StreamRecord record,
                              std::unique_ptr<StreamFiles> files) {
   const KeptStream none;
-  const KeptStream* const found = FindKept(context, record);
+  KeptStream* const found = FindKept(context, record);
   const KeptStream& kept = found != nullptr ? *found : none;
   const bool in_memory = files == nullptr;
   Stream& stream = Add(context, std::move(record.config), std::move(files), record.created_ns,
                        in_memory ? kept.log : nullptr);
   stream.storage().positions().Restore(kept.sources);
-  std::string error = in_memory ? stream.TakeOver(kept.consumers) : stream.Load(kept.consumers);
+  std::string error = in_memory ? stream.TakeOver(kept.consumers, kept.ids_up_to)
+                                : stream.Load(kept.consumers, kept.ids_up_to);
   if (found != nullptr && error.empty()) {
-    StreamMemory::Resume(kept, stream);
+    StreamMemory::Resume(*found, stream);
     ForgetKept(context);
   }
   error.empty() ? List(stream) : Unload(stream);

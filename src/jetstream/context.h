@@ -88,6 +88,8 @@ struct Context {
   /// Of the messages that earlier leaders have stored, from that sequence on. Null: there are none.
   const RecentIds* earlier_ids = nullptr;
   uint64_t earlier_ids_from = UINT64_MAX;
+  /// The highest among the servers with its other replicas.
+  base::MemoryLevel peer_memory_level = base::MemoryLevel::kEnough;
   /// Whether waiting pull requests go into the entries of its group, for the next leader.
   bool records_pulls = false;
   WorkList<Consumer> changed_pulls;  // consumers whose requests have changed, and nothing else

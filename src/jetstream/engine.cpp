@@ -449,6 +449,7 @@ void Engine::Work() {
   strands_.Run();
   if (cluster_ != nullptr) cluster_->Work();
   context_.cache.Trim(context_.memory_level() != base::MemoryLevel::kEnough);
+  if (context_.discarded->FreeSome()) context_.host.WantWork();
   context_.EndTurn();
   context_.directory.set_queued_bytes(context_.shard, strands_.queued_bytes);
 }

@@ -69,6 +69,8 @@ struct EngineContext {
   base::Random random;
   Settings settings;
   StreamCache cache;
+  const std::shared_ptr<store::SubjectPool::Discarded> discarded =
+      std::make_shared<store::SubjectPool::Discarded>();
   std::optional<store::Journal> journal;  // with a disk
   std::string disk_failure;               // why the disk refuses writes; empty: it takes them
 

@@ -38,7 +38,8 @@ void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
                           .last_time_ns = block.last_time_ns.value_or(0),
                           .entries = {},
                           .subjects = {},
-                          .saved_bytes = block.saved_bytes};
+                          .saved_bytes = block.saved_bytes,
+                          .deadline_ns = index_.DeadlineOf(block)};
   absl::flat_hash_map<uint32_t, uint32_t> places;  // of subjects, by their ids
   size_t subject_bytes = 0;
   const auto is_worth = [&](size_t entry_bytes) {
@@ -91,7 +92,7 @@ void BlockIndexer::FindOutdated(bool idle) {
   if (!IsWorthPaging()) return;
   for (size_t at = 1; IsOld(at); ++at) {
     LogBlock& block = blocks_[at];
-    if (!block.is_indexed && (std::exchange(block.is_quiet, true) || idle))
+    if (!block.is_indexed && (block.quiet_rounds++ >= index_.pager().QuietRounds(block) || idle))
       outdated_.insert(block.first);
   }
 }
@@ -116,6 +117,7 @@ void BlockIndexer::Index(LogBlock& block, bool writes) {
 void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
   // A small row spares a start more than it takes, unless the block is tiny.
   const uint64_t small_bytes = std::min<uint64_t>(block.live_bytes / 4, 1024);
+  row.deadline_ns = index_.DeadlineOf(block);
   std::string text = row.Write();
   if (text.size() > std::max(block.written / kBlockBytesForIndexByte, small_bytes)) return;
   // New blocks are stopped by a full disk, but the first start indexes a whole store.

@@ -17,6 +17,7 @@ bool BlockPager::Load(LogBlock& block) {
       subjects_.SetOf(id).Unfold(block.first, sequences);
     block.entries = std::move(read->entries);
     block.cold.reset();
+    block.has_removals = false;
     ++loads_;
     if (read->has_lost) {
       block.damaged = true;
@@ -39,11 +40,19 @@ void BlockPager::PageOut(LogBlock& block, BlockRow row) {
   }
   block.cold = std::make_unique<ColdBlock>(std::move(row.cold));
   block.FreeEntries();
+  if (block.has_removals && block.evictions < kEvictionsMax) ++block.evictions;
   std::erase(cached_, block.first);
 }
 
 void BlockPager::PageOut(LogBlock& block) {
   PageOut(block, BlockRow::Of(block, subjects_, blocks_.BlockBytes()));
+}
+
+// One pass of a purge must not bring a whole log into memory.
+bool BlockPager::IsBusy(const LogBlock& block) const {
+  constexpr uint8_t kEvictionsMin = 3;
+  return memory_ != nullptr && block.has_removals && block.evictions >= kEvictionsMin &&
+         !memory_->is_short();
 }
 
 bool BlockPager::IsPaged(const LogBlock& block) const {
@@ -53,7 +62,7 @@ bool BlockPager::IsPaged(const LogBlock& block) const {
 LogBlock* BlockPager::FindCached(uint64_t first) const {
   LogBlock* const block = blocks_.Find(first);
   const bool stays = block == nullptr || !is_enabled_ || block->messages == 0 || block->damaged ||
-                     block == &blocks_[0] || block == &blocks_.back();
+                     block == &blocks_[0] || block == &blocks_.back() || IsBusy(*block);
   return stays ? nullptr : block;
 }
 

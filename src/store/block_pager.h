@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_guard.h"
 #include "store/block_row.h"
 #include "store/log_blocks.h"
 #include "store/subjects.h"
@@ -28,6 +29,14 @@ class BlockPager {
   bool is_enabled() const { return is_enabled_; }
   /// Otherwise no further block is paged out.
   void set_enabled(bool is_enabled) { is_enabled_ = is_enabled; }
+
+  /// For a log with removals all over it. While there is enough memory, a block that they page in
+  /// again and again then stays beside the cache, until the BlockIndexer finds it quiet.
+  void KeepBusyBlocks(const base::MemoryGuard* memory) { memory_ = memory; }
+  /// How many searches for outdated rows a block must pass without a removal.
+  unsigned QuietRounds(const LogBlock& block) const {
+    return IsBusy(block) ? 1U << block.evictions : 1;
+  }
 
   /// So many may each work in a block of their own.
   void set_readers(size_t readers) { readers_ = std::min(readers, kBlocksMax); }
@@ -58,7 +67,9 @@ class BlockPager {
 
  private:
   static constexpr size_t kBlocksMax = 64;
+  static constexpr uint8_t kEvictionsMax = 6;
 
+  bool IsBusy(const LogBlock& block) const;
   bool Load(LogBlock& block);
   /// Null if the block has gone or must keep its entries.
   LogBlock* FindCached(uint64_t first) const;
@@ -71,6 +82,7 @@ class BlockPager {
 
   LogBlocks& blocks_;
   Subjects& subjects_;
+  const base::MemoryGuard* memory_ = nullptr;
   std::vector<uint64_t> cached_;
   uint64_t uses_ = 0;
   uint64_t checked_at_ = 0;  // by DropUnused()

@@ -47,6 +47,7 @@ class RowReader {
       if (!ReadPart(row, part)) return false;
       messages += part.messages;
     }
+    if (!text_.empty()) row.deadline_ns = static_cast<int64_t>(Take(INT64_MAX));
     return is_valid_ && text_.empty() && messages == row.messages &&
            row.cold.with_headers <= messages && row.live_bytes > messages * RecordBytes({}, {}, {});
   }
@@ -174,6 +175,7 @@ std::string BlockRow::Write() const {
       previous = sequence;
     }
   }
+  if (deadline_ns != 0) put({static_cast<uint64_t>(deadline_ns)});
   return text;
 }
 

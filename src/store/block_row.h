@@ -35,6 +35,7 @@ struct BlockRow {
   ColdBlock cold;
   std::vector<Part> parts;  // one for each subject
   std::vector<uint32_t> sequences;
+  int64_t deadline_ns = 0;  // see LogDeadlines::BoundOf(); 0: unknown
 
   /// REQUIRES: the block has its entries.
   static BlockRow Of(const LogBlock& block, const Subjects& subjects, size_t block_bytes);

@@ -9,7 +9,7 @@ namespace martlet::store {
 namespace {
 
 // Little endian. Behind it: `begin`, the entries, the sizes of the subjects, and their texts.
-// For a block with frames, `saved_bytes` follows.
+// `saved_bytes` and `deadline_ns` follow, as far as they are not 0.
 struct SummaryHead {
   uint32_t checksum = 0;  // CRC-32C of all that follows it
   uint32_t entries = 0;
@@ -101,7 +101,8 @@ std::string BlockSummary::Write(uint32_t seed) const {
     Put(&bytes, 1, text);
   }
   for (const std::string_view subject : subjects) text += subject;
-  if (saved_bytes != 0) Put(&saved_bytes, 1, text);
+  if (saved_bytes != 0 || deadline_ns != 0) Put(&saved_bytes, 1, text);
+  if (deadline_ns != 0) Put(&deadline_ns, 1, text);
   head.checksum = s2::ExtendCrc32c(seed, std::string_view(text).substr(sizeof head.checksum));
   if (is_compact) head.checksum ^= kCompactChecksumMask;
   std::memcpy(text.data(), &head.checksum, sizeof head.checksum);
@@ -138,8 +139,10 @@ std::optional<BlockSummary> BlockSummary::Read(std::string_view text, uint32_t s
     summary.subjects.push_back(text.substr(0, bytes));
     text.remove_prefix(bytes);
   }
-  if (text.size() >= sizeof saved_bytes) {
-    std::memcpy(&summary.saved_bytes, text.data(), sizeof saved_bytes);
+  for (int64_t* const field : {&summary.saved_bytes, &summary.deadline_ns}) {
+    if (text.size() < sizeof *field) break;
+    std::memcpy(field, text.data(), sizeof *field);
+    text.remove_prefix(sizeof *field);
   }
   for (const Entry& entry : summary.entries) {
     if (entry.subject >> 1U >= sizes.size()) return std::nullopt;

@@ -28,6 +28,7 @@ struct BlockSummary {
   std::vector<Entry> entries;
   std::vector<std::string_view> subjects;
   int64_t saved_bytes = 0;  // see LogBlock; 0 for a block without frames
+  int64_t deadline_ns = 0;  // see LogDeadlines::BoundOf(); 0: unknown
   /// Entries take about kCompactEntryBytes. 0.2.0 takes such a summary for a damaged one.
   bool is_compact = false;
 

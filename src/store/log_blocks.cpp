@@ -28,6 +28,7 @@ size_t LogBlock::EntryFrom(uint64_t sequence) const {
 
 uint64_t LogBlock::Next(uint64_t from) const {
   if (cold != nullptr) {
+    if (from >= first && cold->live.Has(from - first)) return from;
     const std::optional<uint64_t> next = cold->live.Next(from - std::min(from, first));
     return next ? first + *next : 0;
   }

@@ -63,7 +63,9 @@ struct LogBlock {
   bool is_summarized = false;  // in this run, if that was worth it; so it is durable
   bool is_indexed = false;     // the BlockIndexer has seen it as it is
   bool has_row = false;        // so it was durable then
-  bool is_quiet = false;       // no removal since the last search for outdated rows
+  uint8_t quiet_rounds = 0;    // searches for outdated rows since its last removal
+  uint8_t evictions = 0;       // after removals, up to BlockPager::kEvictionsMax
+  bool has_removals = false;   // since it was paged in
 
   uint64_t bytes() const { return begin + records.size(); }
   /// All records of a block in memory.

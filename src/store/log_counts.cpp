@@ -67,7 +67,9 @@ uint64_t CountEach(const MessageLog& log, std::span<CountRequest> requests) {
   // In this order, each block is paged in once, and a subject costs nothing for those who are past
   // its last message.
   std::vector<CountRequest*> sorted;
-  for (CountRequest& request : requests) sorted.push_back(&request);
+  for (CountRequest& request : requests) {
+    if (!request.is_known) sorted.push_back(&request);
+  }
   std::ranges::sort(sorted, {}, &CountRequest::from);
   for (CountRequest* const next : sorted) {
     CountRequest& request = *next;

@@ -12,7 +12,8 @@ namespace martlet::store {
 struct CountRequest {
   SubjectFilter filter;
   uint64_t from = 0;
-  uint64_t count = 0;  // the result
+  uint64_t count = 0;     // the result
+  bool is_known = false;  // the caller has the count already
 };
 
 /// MessageLog::Count() for each. Filters such as `orders.*.paid`, which would each visit most

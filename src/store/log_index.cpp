@@ -11,9 +11,21 @@ LogIndex::LogIndex(LogBlocks& blocks, uint64_t first) : blocks_(blocks) {
   if (first > 1) state_.first_sequence = first;
 }
 
-void LogIndex::Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns) {
-  entry.subject |= subjects_.AddMessage(subject, block.first + entry.sequence) << 1U;
-  Count(block, entry, time_ns);
+void LogIndex::TrackDeadlines(LogDeadlines::DeadlineOf deadline_of) {
+  if (deadline_of == nullptr) return deadlines_.reset();
+  if (deadlines_ != nullptr) return;
+  deadlines_ = std::make_unique<LogDeadlines>(deadline_of);
+  for (size_t at = 0; at < blocks_.size(); ++at) {
+    const LogBlock& block = blocks_[at];
+    if (block.cold != nullptr ? block.cold->with_headers > 0 : block.messages > 0)
+      deadlines_->AddBound(block.first, LogDeadlines::kUnknown);
+  }
+}
+
+void LogIndex::Add(LogBlock& block, LogEntry entry, const StoredMessage& message) {
+  entry.subject |= subjects_.AddMessage(message.subject, block.first + entry.sequence) << 1U;
+  Count(block, entry, message.time_ns);
+  if (!message.headers.empty() && deadlines_ != nullptr) deadlines_->Add(block.first, message);
 }
 
 void LogIndex::AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns) {
@@ -54,6 +66,7 @@ void LogIndex::AddCold(LogBlock& block, BlockRow row) {
   state_.last_sequence = block.Previous(UINT64_MAX);
   state_.messages += block.messages;
   const uint32_t with_headers = block.cold->with_headers;
+  if (deadlines_ != nullptr && with_headers > 0) deadlines_->AddBound(block.first, row.deadline_ns);
   state_.bytes += block.live_bytes - block.messages * RecordBytes({}, {}, {}) +
                   with_headers * CountedBytes(0, true) +
                   (block.messages - with_headers) * CountedBytes(0, false);
@@ -65,8 +78,9 @@ LogBlock* LogIndex::Erase(uint64_t sequence) {
   if (found.entry == nullptr) return nullptr;
   LogBlock& block = *found.block;
   LogEntry& removed = *found.entry;
-  block.has_marks = true;
-  block.is_indexed = block.is_quiet = false;
+  block.has_marks = block.has_removals = true;
+  block.is_indexed = false;
+  block.quiet_rounds = 0;
   subjects_.RemoveMessage(removed.subject >> 1U, sequence);
   state_.bytes -= CountedBytes(removed);
   removed.subject = 0;
@@ -74,6 +88,10 @@ LogBlock* LogIndex::Erase(uint64_t sequence) {
   block.live_bytes -= removed.bytes;
   --state_.messages;
   if (block.messages == 0) block.FreeEntries();
+  if (deadlines_ != nullptr) {
+    deadlines_->OnRemoved(sequence);
+    if (block.messages == 0) deadlines_->OnEmptied(block.first);
+  }
   return &block;
 }
 
@@ -81,6 +99,7 @@ void LogIndex::Clear() {
   for (size_t at = 0; at < blocks_.size(); ++at) blocks_[at].messages = 0;
   blocks_.DropEmptyFront();
   subjects_.Clear();
+  if (deadlines_ != nullptr) deadlines_->Clear();
   state_.messages = state_.bytes = 0;
   AlignFirst();
 }

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
 #include "store/block_pager.h"
 #include "store/log_blocks.h"
+#include "store/log_deadlines.h"
 #include "store/record.h"
 #include "store/subjects.h"
 
@@ -45,14 +47,26 @@ class LogIndex {
     return text_bytes + (blocks_.in_memory() ? 16 : headers ? 34 : 30);
   }
 
+  /// See MessageLog.
+  void TrackDeadlines(LogDeadlines::DeadlineOf deadline_of);
+  LogDeadlines* deadlines() const { return deadlines_.get(); }
+  /// For its summary or row.
+  int64_t DeadlineOf(const LogBlock& block) const {
+    return deadlines_ == nullptr ? LogDeadlines::kUnknown
+                                 : deadlines_->BoundOf(block.first, block.Previous(UINT64_MAX));
+  }
+
   /// See Subjects.
+  void set_discarded(const std::weak_ptr<SubjectPool::Discarded>& list) {
+    subjects_.set_discarded(list);
+  }
   void BeginLoad(size_t scratch_bytes = SIZE_MAX) { subjects_.BeginLoad(scratch_bytes); }
   void EndLoad() { subjects_.EndLoad(); }
   /// How many messages ahead a loader calls Subjects::Prefetch().
   static constexpr size_t kPrefetched = 12;
 
   /// Enters the newest message, whose record is in the last block.
-  void Add(LogBlock& block, LogEntry entry, std::string_view subject, int64_t time_ns);
+  void Add(LogBlock& block, LogEntry entry, const StoredMessage& message);
   /// The same without a search, if the entry has the id of a subject with messages.
   void AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns);
   /// While it loads: enters all messages of the last block, which is empty and becomes cold.
@@ -124,6 +138,7 @@ class LogIndex {
   LogState state_;
   Subjects subjects_;
   mutable BlockPager pager_{blocks_, subjects_};
+  std::unique_ptr<LogDeadlines> deadlines_;
   mutable uint64_t timed_ = 0;  // the message that first_time_ns_ belongs to
   mutable int64_t first_time_ns_ = 0;
 };

@@ -165,6 +165,8 @@ bool LogRecovery::LoadSummarized(uint64_t first, std::string& text) {
   block.saved_bytes = summary->saved_bytes;
   block.summary_checksum = BlockSummary::ChecksumOf(text);
   LoadEntries(block, *summary);
+  if (index_.deadlines() != nullptr && block.messages > 0)
+    index_.deadlines()->AddBound(block.first, summary->deadline_ns);
   found_.torn.reset();  // it was written after a sync
   index_.Reach(summary->last_sequence, summary->last_time_ns);
   LoadRecords(block, summary->covered, of_file);
@@ -186,7 +188,7 @@ void LogRecovery::LoadEntries(LogBlock& block, const BlockSummary& summary) {
     }
     if (const size_t ahead = at + LogIndex::kPrefetched; ahead < ids.size())
       index_.subjects().Prefetch(summary.subjects[ahead]);
-    index_.Add(block, entry, summary.subjects[at], summary.last_time_ns);
+    index_.Add(block, entry, {.time_ns = summary.last_time_ns, .subject = summary.subjects[at]});
     ids[at] = block.entries.back().subject >> 1U;
   }
 }
@@ -210,6 +212,8 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   if (block.entries.empty()) block.entries.reserve(std::min(records.size(), LogBlock::kEntriesMax));
   size_t ahead = LogIndex::kPrefetched;
   for (const std::string_view record : records) {
+    if (const size_t far = ahead + 2 * LogIndex::kPrefetched; far < records.size())
+      __builtin_prefetch(records[far].data() + sizeof(RecordHead) - 1);
     if (ahead < records.size()) index_.subjects().Prefetch(ReadRecord(records[ahead++]).subject);
     const auto at = static_cast<uint64_t>(record.data() - text.data());
     check(at);
@@ -267,8 +271,7 @@ void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset, const StoredMess
     found_.report.AddLost(state().last_sequence + 1, std::min(gap, 1 + hidden));
   }
   const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
-  index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message.subject,
-             message.time_ns);
+  index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message);
 }
 
 // False: it is damage, although its checksum is right.

@@ -197,6 +197,9 @@ std::vector<uint64_t> LogSearch::LastOfEach(const SubjectFilter& filter, uint64_
   up_to = std::min(up_to, index_.state().last_sequence);
   VisitSubjects(filter, UINT64_MAX, [&](const Subject& subject) {
     if (!Resolve(subject, up_to + 1)) return false;
+    // Moving millions would be one long pause.
+    if (found.size() == kComparisonsAtOnce)
+      found.reserve(std::min(limit, index_.subjects().size()));
     if (const uint64_t last = subject.LastUpTo(up_to); last != 0) found.push_back(last);
     return found.size() < limit;
   });

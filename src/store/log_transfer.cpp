@@ -65,8 +65,7 @@ bool LogTransfer::AddBlock(std::unique_ptr<MappedBytes> records,
       index.subjects().Prefetch(message_at(ahead).subject);
     const StoredMessage message = message_at(at);
     const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
-    index.Add(block, LogEntry::Of(block.first, offsets[at], bytes, message), message.subject,
-              message.time_ns);
+    index.Add(block, LogEntry::Of(block.first, offsets[at], bytes, message), message);
     if (index.state().messages == 1) index.SetFirstTime(message.time_ns);
   }
   return true;

@@ -1,8 +1,10 @@
 #include "store/message_log.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "base/fiber.h"
 #include "base/shrink.h"
 #include "store/frame.h"
 
@@ -108,7 +110,7 @@ uint64_t MessageLog::Append(std::string_view subject, std::string_view headers,
     AppendRecord(message, files_ == nullptr ? std::nullopt : std::optional(files_->seed()),
                  block.records);
   }
-  index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), subject, time_ns);
+  index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message);
   if (state().messages == 1) index_.SetFirstTime(time_ns);
   if (files_ != nullptr) committer_.OnChanged(block, true);
   return message.sequence;
@@ -153,6 +155,54 @@ bool MessageLog::Remove(uint64_t sequence, bool lasting) {
       blocks_.Compact(block);
     }
   });
+}
+
+bool MessageLog::CanRemove(std::string_view subject) const {
+  if (files_ == nullptr) return true;
+  const SubjectFilter filter({std::string(subject)});
+  for (size_t at = 0; at < blocks_.size(); ++at) {
+    const uint64_t next = Next(filter, blocks_[at].first);
+    if (next == 0) break;
+    at = blocks_.BlockOf(next);
+    if (blocks_[at].cold != nullptr) base::Fiber::Yield();
+    if (!index_.pager().PageIn(blocks_[at])) return false;
+  }
+  return true;
+}
+
+std::vector<uint64_t> MessageLog::DueBeside(uint64_t sequence, int64_t now_ns) const {
+  const LogBlock& block = blocks_[blocks_.BlockOf(sequence)];
+  return deadlines()->DueIn(block.first, block.Previous(UINT64_MAX), now_ns);
+}
+
+std::vector<uint64_t> MessageLog::ScanDeadlines(int64_t now_ns, int64_t retry_ns) {
+  constexpr uint64_t kBytesAtOnce = uint64_t{4} << 20;
+  constexpr uint64_t kMessageCost = kBytesAtOnce / 8192;
+  constexpr uint64_t kBlockCost = kBytesAtOnce / 16;
+  LogDeadlines& deadlines = *index_.deadlines();
+  StoredMessage message;
+  std::vector<uint64_t> unread;
+  for (uint64_t cost = 0; unread.empty() && cost < kBytesAtOnce && deadlines.scan_at() <= now_ns;
+       cost += kBlockCost) {
+    LogDeadlines::Scan& scan = deadlines.ResumeScan(now_ns);
+    LogBlock& block = *blocks_.Find(scan.block);
+    const uint64_t end = block.Previous(UINT64_MAX) + 1;
+    for (; (scan.next = NextWithHeaders(scan.next, end)) != 0; ++scan.next) {
+      if (cost >= kBytesAtOnce) return unread;
+      if (Read(scan.next, message)) {
+        deadlines.OnScanned(message, now_ns);
+      } else {
+        unread.push_back(scan.next);
+        scan.bound_ns = std::min(scan.bound_ns, retry_ns);
+        if (read_refused()) break;
+      }
+      cost += kMessageCost + message.body.size();
+    }
+    // No removal will renew its row, which would make each start repeat the scan.
+    if (!scan.has_listed && unread.empty() && block.has_row) block.is_indexed = false;
+    deadlines.EndScan();
+  }
+  return unread;
 }
 
 void MessageLog::PlanErasure(uint64_t sequence) {

@@ -51,7 +51,7 @@ class MessageLog {
   MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first);
 
   /// Call it once, before any other function. A log that is reported as unreadable must not be
-  /// used. With fewer `scratch_bytes` than 48 for each subject it takes longer.
+  /// used. With fewer `scratch_bytes` than 32 for each subject it takes longer.
   LoadReport Load(size_t scratch_bytes = SIZE_MAX);
   /// Writes all changes. With `sync` they become durable, as do those of earlier calls. Returns
   /// false on failure; the messages after committed() then may or may not survive a restart, and
@@ -117,6 +117,20 @@ class MessageLog {
   /// Writes the summaries of all full blocks. REQUIRES: all is synced.
   void SummarizeAll() { committer_.SummarizeAll(); }
 
+  /// Where many subjects go when the log is emptied or destroyed.
+  void set_discarded(const std::weak_ptr<SubjectPool::Discarded>& list) {
+    index_.set_discarded(list);
+  }
+  /// Null ends it. After Load(), all blocks need a scan.
+  void TrackDeadlines(LogDeadlines::DeadlineOf deadline_of) { index_.TrackDeadlines(deadline_of); }
+  /// Null unless they are tracked.
+  const LogDeadlines* deadlines() const { return index_.deadlines(); }
+  /// Goes on with the scans that are due, for a few milliseconds. Returns the messages that it
+  /// could not read, whose block is then due at `retry_ns`. Both need deadlines().
+  std::vector<uint64_t> ScanDeadlines(int64_t now_ns, int64_t retry_ns);
+  /// The listed messages that are due in the block of this sequence. REQUIRES: it is not empty.
+  std::vector<uint64_t> DueBeside(uint64_t sequence, int64_t now_ns) const;
+
   /// For copies of another log. Copying resumes after the last message, so none may follow a lost
   /// one. From now on the log records where each sync ended. Also works before Load().
   void KeepOrder() { keeps_order_ = true; }
@@ -158,6 +172,8 @@ class MessageLog {
   /// Returns false if there is no such message. Without `lasting` it may reappear after a machine
   /// crash; use that for removals that are decided again after a restart.
   bool Remove(uint64_t sequence, bool lasting = true);
+  /// Whether the entries that removing these messages takes can be read now. Empty: all subjects.
+  bool CanRemove(std::string_view subject) const;
   /// Call it before Remove(): the next commit then syncs, and its TidyUp() takes the message's
   /// bytes out of the log's files. A journal still has them.
   void PlanErasure(uint64_t sequence);

@@ -107,18 +107,16 @@ Mark ReadMark(std::string_view from) {
 StoredMessage ReadRecord(std::string_view from) {
   RecordHead head;
   std::memcpy(&head, from.data(), sizeof head);
-  StoredMessage message = {.sequence = head.sequence, .time_ns = head.time_ns};
-  if (head.subject_bytes == 0) return message;  // a mark
-  size_t at = sizeof head;
-  message.subject = from.substr(at, head.subject_bytes);
-  at += head.subject_bytes;
-  message.headers = from.substr(at, head.header_bytes);
-  at += head.header_bytes;
-  message.body = from.substr(at, head.bytes - at - 2);
-  return message;
+  if (head.subject_bytes == 0)
+    return {.sequence = head.sequence, .time_ns = head.time_ns};  // a mark
+  const size_t headers_at = sizeof head + head.subject_bytes;
+  const size_t body_at = headers_at + head.header_bytes;
+  return {head.sequence, head.time_ns, from.substr(sizeof head, head.subject_bytes),
+          from.substr(headers_at, head.header_bytes),
+          from.substr(body_at, head.bytes - body_at - 2)};
 }
 
-std::vector<std::string_view> FindRecords(std::string_view text, uint32_t seed) {
+[[gnu::flatten]] std::vector<std::string_view> FindRecords(std::string_view text, uint32_t seed) {
   std::vector<std::string_view> records;
   uint64_t last = 0;
   bool falls = false;

@@ -21,6 +21,12 @@ void SequenceBitmap::Append(uint32_t sequence) {
   runs.back().bits |= uint64_t{1} << sequence % kWordBits;
 }
 
+bool SequenceBitmap::Has(uint64_t sequence) const {
+  const uint64_t word = sequence / kWordBits;
+  const auto run = std::ranges::upper_bound(runs, word, {}, &Run::end);
+  return run != runs.end() && run->begin <= word && (run->bits >> sequence % kWordBits & 1U) != 0;
+}
+
 std::optional<uint64_t> SequenceBitmap::Next(uint64_t from) const {
   for (;; from += kWordBits - from % kWordBits) {
     const auto run = std::ranges::upper_bound(runs, from / kWordBits, {}, &Run::end);

@@ -23,7 +23,7 @@ struct SequenceBitmap {
 
   /// REQUIRES: it is above all others.
   void Append(uint32_t sequence);
-  bool Has(uint64_t sequence) const { return Next(sequence) == sequence; }
+  bool Has(uint64_t sequence) const;
   std::optional<uint64_t> Next(uint64_t from) const;
   std::optional<uint64_t> Previous(uint64_t up_to) const;
   uint64_t CountFrom(uint64_t from) const;

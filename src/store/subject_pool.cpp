@@ -66,15 +66,29 @@ void SubjectPool::Delete(uint32_t id) {
   if (size_class.subjects == 0) classes_.erase(found);
 }
 
-void SubjectPool::Clear() {
-  for (uint32_t number = 0; number < slabs_.size() && sets_ > 0; ++number) {
-    for (uint32_t slot = 0; slot < slabs_[number].touched; ++slot) {
-      const Subject& subject = At((number + 1) << kSlotBits | slot);
-      if (subject.many_ == 0) continue;
-      delete subject.held_.set;
-      --sets_;
-    }
+void SubjectPool::FreeLastSlab() {
+  for (uint32_t slot = 0; slot < slabs_.back().touched && sets_ > 0; ++slot) {
+    const Subject& subject = At(static_cast<uint32_t>(slabs_.size()) << kSlotBits | slot);
+    if (subject.many_ == 0) continue;
+    delete subject.held_.set;
+    --sets_;
   }
+  slabs_.pop_back();
+}
+
+bool SubjectPool::Discarded::FreeSome() {
+  for (size_t left = kSlabsAtOnce; left > 0 && !pools_.empty(); --left)
+    pools_.back()->slabs_.empty() ? pools_.pop_back() : pools_.back()->FreeLastSlab();
+  return !pools_.empty();
+}
+
+void SubjectPool::Clear() {
+  if (const auto discarded = slabs_.size() > kSlabsAtOnce ? discarded_.lock() : nullptr) {
+    SubjectPool& later = *discarded->pools_.emplace_back(std::make_unique<SubjectPool>());
+    later.slabs_.swap(slabs_);
+    later.sets_ = std::exchange(sets_, 0);
+  }
+  while (!slabs_.empty()) FreeLastSlab();
   std::vector<Slab>().swap(slabs_);
   std::vector<uint32_t>().swap(free_slabs_);
   classes_.clear();

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -25,6 +26,18 @@ class SubjectPool {
   SubjectPool(const SubjectPool&) = delete;
   SubjectPool& operator=(const SubjectPool&) = delete;
 
+  /// Pools that were cleared, and would have taken too long to free at once.
+  class Discarded {
+   public:
+    /// For about a millisecond. Returns whether more is left.
+    bool FreeSome();
+
+   private:
+    friend SubjectPool;
+    std::vector<std::unique_ptr<SubjectPool>> pools_;
+  };
+  void set_discarded(std::weak_ptr<Discarded> discarded) { discarded_ = std::move(discarded); }
+
   const Subject& operator[](uint32_t id) const { return At(id); }
   /// A subject without messages. Its id is never 0, and may have been that of an erased one.
   uint32_t New(std::string_view text);
@@ -42,6 +55,8 @@ class SubjectPool {
  private:
   static constexpr unsigned kSlotBits = 10;
   static constexpr uint32_t kSlotsMax = 1U << kSlotBits;
+
+  static constexpr size_t kSlabsAtOnce = 32;
 
   struct Slab {
     std::unique_ptr<char[]> bytes;
@@ -61,6 +76,7 @@ class SubjectPool {
     const Slab& slab = slabs_[(id >> kSlotBits) - 1];
     return *reinterpret_cast<Subject*>(&slab.bytes[size_t{id % kSlotsMax} * slab.slot_bytes]);
   }
+  void FreeLastSlab();
   void AddSlab(SizeClass& size_class, uint32_t slot_bytes);
   void Open(SizeClass& size_class, uint32_t slab);
 
@@ -68,6 +84,7 @@ class SubjectPool {
   std::vector<uint32_t> free_slabs_;
   absl::flat_hash_map<uint32_t, SizeClass> classes_;  // by the bytes of a slot
   size_t sets_ = 0;
+  std::weak_ptr<Discarded> discarded_;
 };
 
 }  // namespace martlet::store

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <span>
+#include <sys/mman.h>
 #include <utility>
 
 #include "base/fiber.h"
@@ -86,9 +88,26 @@ class TextSort {
     std::reverse(open_.begin() + open_before, open_.end());
   }
 
+  // In place, by the highest bit in which their keys differ.
+  void Halve(std::span<uint64_t> items) {
+    uint64_t differing = 0;
+    for (const uint64_t item : items) differing |= item ^ items[0];
+    const uint64_t bit = std::bit_floor(differing & kUpperHalf);
+    if (bit == 0) return;
+    size_t lower = 0;
+    for (uint64_t& item : items) {
+      const bool is_lower = (item & bit) == 0;
+      std::swap(item, items[lower]);
+      lower += is_lower;
+    }
+    SortByKeys(items.first(lower));
+    SortByKeys(items.subspan(lower));
+  }
+
   void SortByKeys(std::span<uint64_t> items) {
     constexpr size_t kFewItems = 64;
     if (items.size() <= kFewItems) return std::sort(items.begin(), items.end());
+    if (items.size() > scratch_.size()) return Halve(items);
     std::span<uint64_t> from = items;
     std::span<uint64_t> to = scratch_.first(items.size());
     std::array<std::array<uint32_t, 256>, 4> counts{};
@@ -136,7 +155,7 @@ uint32_t SubjectTable::FindOrAdd(std::string_view text) {
   }
   const uint32_t id = pool_.New(text);
   slots_[at] = hash | id;
-  if (2 * ++size_ > slots_.size()) Grow();
+  if (4 * ++size_ > 3 * slots_.size()) Grow();
   return id;
 }
 
@@ -176,6 +195,10 @@ void SubjectTable::Drain(absl::FunctionRef<void(uint32_t id)> visit) && {
   pool_.ForEach([&](uint32_t id) { slots_[count++] = id; });  // as they lie in memory
   const std::span<uint64_t> items = slots_.first(count);
   TextSort(pool_, items, slots_.subspan(count)).Run();
+  // The tree that is built next takes the place of the scratch.
+  const size_t used = (items.size_bytes() / base::kHugePageBytes + 1) * base::kHugePageBytes;
+  if (large_.data() != nullptr && used < slots_.size_bytes())
+    (void)::madvise(large_.data() + used, slots_.size_bytes() - used, MADV_DONTNEED);
   base::YieldEvery pace(32768);
   for (const uint64_t item : items) {
     pace.Step();

@@ -20,7 +20,7 @@ namespace martlet::store {
 ///
 /// Ownership: borrows the pool.
 /// Thread:    one.
-/// Size:      16 to 32 bytes for each subject.
+/// Size:      11 to 22 bytes for each subject.
 class SubjectTable {
  public:
   SubjectTable(SubjectPool& pool, size_t bytes_max) : pool_(pool), bytes_max_(bytes_max) {}
@@ -30,7 +30,7 @@ class SubjectTable {
   size_t size() const { return size_; }
   /// Whether growing for another subject would pass its limit.
   bool is_full() const {
-    return 2 * size_ >= slots_.size() && 3 * slots_.size_bytes() > bytes_max_;
+    return 4 * size_ >= 3 * slots_.size() && 3 * slots_.size_bytes() > bytes_max_;
   }
   /// Returns the id, which is new in the pool if the text is.
   uint32_t FindOrAdd(std::string_view text);
@@ -54,7 +54,8 @@ class SubjectTable {
   const size_t bytes_max_;
   std::vector<uint64_t> small_ = std::vector<uint64_t>(16);
   base::Pages large_;
-  std::span<uint64_t> slots_ = small_;  // in one of the two; at least half of them are 0, for free
+  std::span<uint64_t> slots_ =
+      small_;  // in one of the two; at least a quarter of them are 0, for free
   unsigned shift_ = 60;
   size_t size_ = 0;
 };

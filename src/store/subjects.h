@@ -44,6 +44,9 @@ class Subjects {
   /// The subject goes with its last message.
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();
+  void set_discarded(const std::weak_ptr<SubjectPool::Discarded>& list) {
+    pool_.set_discarded(list);
+  }
 
   /// Between these two, messages are added much faster, but the searches miss their subjects.
   /// On a fiber, EndLoad() yields. REQUIRES: there is no subject yet.

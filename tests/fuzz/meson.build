@@ -18,6 +18,7 @@ fuzz_targets = [
   ['gateways', gateway_dep],
   ['handover', [server_dep, fake_kernel_dep, gtest_dep]],
   ['http_request', monitor_dep],
+  ['id_chunk', jetstream_dep],
   ['jetstream', jetstream_dep],
   ['jetstream_turns', jetstream_dep],
   ['journal', store_dep],

@@ -7,6 +7,7 @@
 
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/rfc3339.h"
+#include "jetstream/stream/log_settings.h"
 #include "json/writer.h"
 #include "store/subject_filter.h"
 #include "subject/filter_tree.h"
@@ -28,8 +29,7 @@ StreamDraft::StreamDraft(store::Disk* disk, const std::string& id, StreamConfig 
   }
   log_ = std::make_unique<store::MessageLog>(files_ == nullptr ? nullptr : files_->Blocks(),
                                              std::max<uint64_t>(config_.first_sequence, 1));
-  log_->set_compresses(config_.compression == Compression::kS2);
-  log_->set_pages(PagesOldBlocks(config_));
+  ConfigureLog(config_, nullptr, *log_);
 }
 
 StreamDraft::~StreamDraft() {

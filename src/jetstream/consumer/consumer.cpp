@@ -64,8 +64,13 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record, const store::Co
   Begin();
   // The other replicas need to know which pull requests this leader has.
   if (queue_ != nullptr || !HasPositionOf(record) || config_ != record.config ||
-      (context_.commits->has_log() && !config_.is_push()))
+      (context_.commits->has_log() && !record.pulls.empty())) {
     checkpoint_.ChangeAll();
+  } else if (context_.commits->has_log()) {
+    acks_.TrackChanges(true);
+    pull_.requests().Replace(record.replaced_pulls, context_.records_pulls);
+    if (pull_.requests().has_changes()) checkpoint_.Change(true);
+  }
   pull_.Inherit(record.pulls);
   // Clients get a moment to reconnect and acknowledge what became due while the server was down.
   if (!acks_.state().pending().empty()) {

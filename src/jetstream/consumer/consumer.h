@@ -64,6 +64,7 @@ class Consumer {
   const ConsumerConfig& config() const { return config_; }
   int64_t created_ns() const { return created_ns_; }
   bool is_durable() const { return !config_.durable.empty(); }
+  const ConsumerCursor& cursor() const { return cursor_; }
   const store::SubjectFilter& filter() const { return cursor_.filter(); }
 
   /// The first message that it may still need.

@@ -82,7 +82,9 @@ uint64_t ConsumerCursor::NextMatch() {
 
 store::CountRequest ConsumerCursor::BacklogOf(const ConsumerRecord& record) {
   return {.filter = store::SubjectFilter(record.config.AllFilters()),
-          .from = std::max(record.position(), record.resume)};
+          .from = std::max(record.position(), record.resume),
+          .count = record.backlog.value_or(0),
+          .is_known = record.backlog.has_value()};
 }
 
 // Its stream may have lost messages that a machine had not synced when it went down: those to come

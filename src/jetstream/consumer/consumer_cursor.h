@@ -37,9 +37,10 @@ class ConsumerCursor {
   uint64_t NextMatch();
   /// Whether the message is there, and matches the filter or cannot be read.
   bool MayWant(uint64_t sequence) const;
+  bool is_exact() const { return !is_estimate_ && repairs_ == log_.pager().repairs(); }
   /// Counts again after a read error or a repair of the log. False: the disk still refuses.
   bool Refresh() {
-    if (is_estimate_ || repairs_ != log_.pager().repairs()) [[unlikely]]
+    if (!is_exact()) [[unlikely]]
       Recount();
     return !is_estimate_;
   }

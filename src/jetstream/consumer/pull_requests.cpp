@@ -138,6 +138,15 @@ std::vector<PullRequest> PullRequests::TakeAll(bool records) {
   return TakeChanges();
 }
 
+void PullRequests::Replace(const std::vector<uint64_t>& ids, bool records) {
+  records_ = records;
+  has_changes_ = !ids.empty();
+  for (const uint64_t id : ids) {
+    ended_.push_back({.reply = {}, .id = id, .has_ended = true});
+    last_id_ = std::max(last_id_, id);
+  }
+}
+
 std::vector<PullRequest> PullRequests::TakeChanges() {
   if (!std::exchange(has_changes_, false)) return {};
   std::vector<PullRequest> changes = std::exchange(ended_, {});

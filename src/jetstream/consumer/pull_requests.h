@@ -115,6 +115,9 @@ class PullRequests {
   // For the entries of a replica.
   /// Returns all requests if `records`, and from then on notes their changes.
   std::vector<PullRequest> TakeAll(bool records);
+  /// In the place of that, while it is empty: the first changes end these requests of an earlier
+  /// leader.
+  void Replace(const std::vector<uint64_t>& ids, bool records);
   /// The requests that have begun, got messages or ended since the last call of either.
   std::vector<PullRequest> TakeChanges();
   bool has_changes() const { return has_changes_; }

@@ -9,37 +9,41 @@
 namespace martlet::jetstream {
 
 void IdRecall::Start() {
-  const RecentIds::Id* const kept = replica_.store().recent_ids().oldest();
-  known_from_ = kept != nullptr ? kept->sequence : replica_.store().head().totals.last_sequence + 1;
+  const RecentIds& kept = replica_.store().recent_ids();
+  known_from_ =
+      !kept.empty() ? kept.oldest().sequence : replica_.store().head().totals.last_sequence + 1;
 }
 
 void IdRecall::Continue() {
   RecentIds& ids = replica_.store().recent_ids();
   ids.Index(kSliceSteps);
   if (!ids.is_indexed()) return replica_.Poke();
-  if (known_from_ == 0 || !replica_.store().is_loaded()) return;
+  if (known_from_ == 0 || replica_.now() < retries_at_ || !replica_.store().is_loaded()) return;
   const store::MessageLog& log = *replica_.store().log();
   const int64_t oldest_ns = After(strand_.now(), -replica_.store().config().duplicate_window_ns);
   const uint64_t first = log.state().last_time_ns <= oldest_ns
                              ? known_from_
                              : std::max(log.FromTime(oldest_ns), log.state().first_sequence);
+  // Each range is read forwards, as the files are read ahead.
+  const uint64_t usual_bytes = log.state().bytes / std::max<uint64_t>(log.state().messages, 1);
+  const uint64_t length = 1 + kSliceSteps / StepsFor(usual_bytes);
+  const uint64_t begin = std::max(first, known_from_ - std::min(known_from_, length));
+  RecentIds older;
   store::StoredMessage message;
-  for (const Slice slice(strand_); known_from_ > std::max<uint64_t>(first, 1); --known_from_) {
-    if (!slice.has_room()) return replica_.Poke();
-    ++strand_.steps;
-    const uint64_t at = known_from_ - 1;
-    if (!log.Has(at) || !log.HasHeaders(at)) continue;
-    if (!log.Read(at, message)) return;
+  Slice slice(strand_);
+  for (uint64_t at = begin; (at = log.NextWithHeaders(at, known_from_)) != 0; ++at) {
+    slice.YieldIfUsed();
+    if (!log.Read(at, message)) {
+      retries_at_ = replica_.now() + kRetryMs;
+      return;
+    }
     strand_.steps += StepsFor(message.body.size());
     const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
-    if (!id.empty()) ids.AddOlder(id, at, message.time_ns);
+    if (!id.empty()) older.Add(id, at, message.time_ns);
   }
-  known_from_ = 0;
-}
-
-void IdRecall::FinishIndex() {
-  RecentIds& ids = replica_.store().recent_ids();
-  for (ids.Index(kSliceSteps); !ids.is_indexed(); ids.Index(kSliceSteps)) base::Fiber::Yield();
+  ids.AddOlder(older);
+  known_from_ = begin > first ? begin : 0;
+  if (known_from_ != 0) replica_.Poke();
 }
 
 }  // namespace martlet::jetstream

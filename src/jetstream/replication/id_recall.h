@@ -21,11 +21,10 @@ class IdRecall : private ReplicaPart {
   void Start();
   /// One slice, in a turn of a follower. It asks for another if there is more to do.
   void Continue();
-  /// Before its Stream begins, which reads what is still missing.
-  void FinishIndex();
 
  private:
   uint64_t known_from_ = UINT64_MAX;
+  uint64_t retries_at_ = 0;
 };
 
 }  // namespace martlet::jetstream

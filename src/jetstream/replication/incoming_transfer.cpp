@@ -1,5 +1,6 @@
 #include "jetstream/replication/incoming_transfer.h"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -31,6 +32,7 @@ struct IncomingTransfer::State {
   std::optional<uint64_t> last_index = {};    // of the leader's state, once that has come
   HandledMessages handled = {};
   std::string clients = {};
+  std::vector<note::Transfer::Backlog> backlogs = {};
 };
 
 IncomingTransfer::IncomingTransfer(Replica& replica, Cluster& cluster, Strand& strand)
@@ -70,6 +72,7 @@ void IncomingTransfer::OnNote(ServerId from, note::Transfer note) {
     if (!std::exchange(state_->last_index, note.last_index)) {
       state_->handled.Assign(note.handled);
       state_->clients = std::move(note.clients);
+      state_->backlogs = std::move(note.backlogs);
     }
     Confirm(Step::kStateTaken);
   } else {
@@ -133,7 +136,16 @@ void IncomingTransfer::BeforeLeading(StreamRecord& record) {
   if (state_ == nullptr) return;
   // With any entry in between, some leader has gone on serving.
   if (!state_->last_index || *state_->last_index + 1 != replica_.group().last_index()) return End();
-  for (ConsumerRecord& consumer : record.replica->consumers) consumer.pulls.clear();
+  auto backlog = state_->backlogs.begin();
+  for (ConsumerRecord& consumer : record.replica->consumers) {
+    for (const PullRequest& pull : std::exchange(consumer.pulls, {})) {
+      if (!pull.has_ended) consumer.replaced_pulls.push_back(pull.id);
+    }
+    while (backlog != state_->backlogs.end() && backlog->consumer < consumer.name) ++backlog;
+    if (backlog != state_->backlogs.end() && backlog->consumer == consumer.name &&
+        backlog->from == std::max(consumer.position(), consumer.resume))
+      consumer.backlog = backlog->count;
+  }
   strand_.prepared_inlets = &state_->inlets;
   state_->phase = Phase::kLeading;
 }

@@ -58,8 +58,8 @@ void Leadership::TryToBegin() {
   leads_since_ns_ = strand_.ReadClock();
   config_version_ = head.config_version;
   replica_.watch.OnLeadershipBegun();
-  replica_.ids.FinishIndex();
-  const RecentIds& ids = replica_.store().recent_ids();
+  RecentIds& ids = replica_.store().recent_ids();
+  ids.IndexAll();
   strand_.earlier_ids = &ids;
   strand_.earlier_ids_from = replica_.ids.known_from();
   // 0.2.0 drops it from a replica's record, and from the copies that it sends.
@@ -80,8 +80,10 @@ void Leadership::TryToBegin() {
     return;
   }
   // For Nats-Expected-Last-Msg-Id, if that message has gone.
-  if (const RecentIds::Id* const last = ids.newest())
-    strand_.stream->RecallRemovedId(last->text, last->sequence, last->time_ns);
+  if (!ids.empty()) {
+    const RecentIds::Id last = ids.newest();
+    strand_.stream->RecallRemovedId(last.text, last.sequence, last.time_ns);
+  }
   replica_.incoming.OnLeading();
   replica_.fetches.Replay();
   replica_.pulls.OnLeading(replica_.incoming.is_active());
@@ -109,6 +111,7 @@ void Leadership::FollowConfig() {
   constexpr uint64_t kCheckPeersMs = 100;
   Stream& stream = *strand_.stream;
   stream.OfferDirectGet();
+  strand_.peer_memory_level = cluster_.servers().MemoryLevelOf(replica_.group().applied().members);
   if (replica_.now() >= checks_peers_at_) {
     checks_peers_at_ = replica_.now() + kCheckPeersMs;
     if (const bool may = MayRecordPulls(); std::exchange(strand_.records_pulls, may) != may) {
@@ -208,6 +211,7 @@ void Leadership::Unload(Strand& strand) {
   Stream& stream = *strand.stream;
   for (const auto& [name, consumer] : stream.consumers()) consumer->Resign();
   strand.records_pulls = false;
+  strand.peer_memory_level = base::MemoryLevel::kEnough;
   strand.followers().Clear();
   stream.account().Unload(stream);
 }

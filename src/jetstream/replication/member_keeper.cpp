@@ -11,9 +11,10 @@
 
 namespace martlet::jetstream {
 
+constexpr uint64_t kDurablesReportMs = 100;
+
 void MemberKeeper::OnDurablesChanged() {
-  constexpr uint64_t kReportMs = 100;
-  if (replica_.store().files() == nullptr) FollowBy(replica_.now() + kReportMs);
+  if (replica_.store().files() == nullptr) FollowBy(replica_.now() + kDurablesReportMs);
 }
 
 std::vector<ConsumerConfig> MemberKeeper::Durables() const {
@@ -23,6 +24,23 @@ std::vector<ConsumerConfig> MemberKeeper::Durables() const {
     if (consumer->is_durable()) configs.push_back(consumer->config());
   }
   return configs;
+}
+
+DurableChange MemberKeeper::ChangeSince(const Assignment& assignment) const {
+  DurableChange change = {replica_.key()};
+  if (replica_.store().files() != nullptr) return change;
+  auto known = assignment.durables.begin();
+  const auto end = assignment.durables.end();
+  for (const auto& [name, consumer] : strand_.stream->consumers()) {
+    if (!consumer->is_durable()) continue;
+    const ConsumerConfig& config = consumer->config();
+    for (; known != end && known->durable < config.durable; ++known)
+      change.removed.push_back(known->durable);
+    if (known == end || known->durable != config.durable || *known++ != config)
+      change.put.push_back(config);
+  }
+  for (; known != end; ++known) change.removed.push_back(known->durable);
+  return change;
 }
 
 void MemberKeeper::Follow() {
@@ -35,10 +53,10 @@ void MemberKeeper::Follow() {
   const std::vector<raft::Group::Peer> peers = replica_.group().Peers();
   const MemberStep step = NextMemberStep(replica_.group().self(), peers,
                                          replica_.group().committed(), {assignment->Wanted(), {}});
+  DurableChange change = ChangeSince(*assignment);
   const bool is_settled = step.kind == MemberStep::Kind::kDone && assignment->leaving.empty() &&
                           assignment->voters == replica_.group().applied().members.voters &&
-                          std::ranges::all_of(assignment->peers, &Peer::started) &&
-                          assignment->durables == Durables();
+                          std::ranges::all_of(assignment->peers, &Peer::started) && change.empty();
   if (is_settled && !replica_.succession.rebalances()) return;
   members_pause_ms_ = std::clamp(2 * members_pause_ms_, kFirstPauseMs, kRetryMs / 2);
   members_at_ = replica_.now() + members_pause_ms_;
@@ -53,11 +71,11 @@ void MemberKeeper::Follow() {
     // The others have left the answer to the request for this move to their leader.
     replica_.succession.HandOver(0);
   }
-  ReportToMeta(*assignment, peers);
+  ReportToMeta(*assignment, peers, std::move(change));
 }
 
 void MemberKeeper::ReportToMeta(const Assignment& assignment,
-                                const std::vector<raft::Group::Peer>& peers) {
+                                const std::vector<raft::Group::Peer>& peers, DurableChange change) {
   // A removed member runs until the others have stored its removal.
   constexpr uint64_t kLingerMs = 300;
   const raft::Members& members = replica_.group().applied().members;
@@ -68,9 +86,7 @@ void MemberKeeper::ReportToMeta(const Assignment& assignment,
         peer.member == replica_.group().self() || (found != peers.end() && found->matched > 0);
     if (runs && !peer.started) report.started.push_back(peer.member);
   }
-  report.durables = Durables();
-  bool has_news = report.durables != assignment.durables || !report.started.empty() ||
-                  report.voters != assignment.voters;
+  bool has_news = !report.started.empty() || report.voters != assignment.voters;
   for (const Peer& peer : assignment.leaving) {
     if (peer.member == replica_.group().self() ||
         std::ranges::find(peers, peer.member, &raft::Group::Peer::id) != peers.end()) {
@@ -82,7 +98,16 @@ void MemberKeeper::ReportToMeta(const Assignment& assignment,
       has_news = true;
     }
   }
-  if (has_news) cluster_.notes().SendToMetaLeader(std::move(report));
+  if (!has_news && change.empty()) return;
+  constexpr size_t kWholeMax = 256;
+  if (!has_news && assignment.durables.size() > kWholeMax &&
+      cluster_.servers().AllTakeDurableChanges()) {
+    report.durable_change = std::move(change);
+    members_at_ = std::max(members_at_, replica_.now() + kDurablesReportMs);
+  } else {
+    report.durables = Durables();
+  }
+  cluster_.notes().SendToMetaLeader(std::move(report));
 }
 
 void MemberKeeper::OnAssignment() {

@@ -28,7 +28,9 @@ class MemberKeeper : private ReplicaPart {
  private:
   /// Empty unless the stream is in memory.
   std::vector<ConsumerConfig> Durables() const;
-  void ReportToMeta(const Assignment& assignment, const std::vector<raft::Group::Peer>& peers);
+  DurableChange ChangeSince(const Assignment& assignment) const;
+  void ReportToMeta(const Assignment& assignment, const std::vector<raft::Group::Peer>& peers,
+                    DurableChange change);
 
   uint64_t members_at_ = kNotDue;
   uint64_t members_changed_at_ = 0;

@@ -58,6 +58,7 @@ class MetaLeader::Draft {
       Put(std::move(stream));
     }
   }
+  void ChangeDurables(const DurableChange& change) { change_.durables.push_back(change); }
   void SetServer(const ServerRecord& server) {
     placer.SetServer(server);
     change_.servers.push_back(server);
@@ -232,6 +233,7 @@ void MetaLeader::Take(ServerId /*from*/, const note::Members& members, Draft& dr
       before != cluster_.state().Find(members.key).get()) {
     return;
   }
+  if (members.durable_change) return draft.ChangeDurables(*members.durable_change);
   const auto has = [](const std::vector<MemberId>& list, const Peer& peer) {
     return std::ranges::count(list, peer.member) > 0;
   };

@@ -110,11 +110,28 @@ void MetaState::UseCatalogs(std::shared_ptr<Catalogs> catalogs) {
   former_catalogs_ = std::exchange(catalogs_, std::move(catalogs));
 }
 
-MetaDelta::MetaDelta(MetaChange change)
+void DurableChange::ApplyTo(std::vector<ConsumerConfig>& durables) const {
+  std::set<std::string_view> outdated(removed.begin(), removed.end());
+  for (const ConsumerConfig& one : put) outdated.insert(one.durable);
+  std::erase_if(durables,
+                [&](const ConsumerConfig& one) { return outdated.contains(one.durable); });
+  const auto added = durables.insert(durables.end(), put.begin(), put.end());
+  std::ranges::inplace_merge(durables, added, {}, &ConsumerConfig::durable);
+}
+
+MetaDelta::MetaDelta(MetaChange change, const MetaState& before)
     : revision(change.revision),
       servers(std::move(change.servers)),
       removed_servers(std::move(change.removed_servers)),
       removed_streams(std::move(change.removed_streams)) {
+  for (const DurableChange& one : change.durables) {
+    const auto changed = std::ranges::find(change.streams, one.key, &Assignment::key);
+    if (changed != change.streams.end()) {
+      one.ApplyTo(changed->durables);
+    } else if (const auto stream = before.Find(one.key)) {
+      one.ApplyTo(change.streams.emplace_back(*stream).durables);
+    }
+  }
   for (Assignment& stream : change.streams) {
     stream.config.name = stream.key.name;
     streams.push_back(std::make_shared<const Assignment>(std::move(stream)));

@@ -176,6 +176,25 @@ struct Assignment {
   friend bool operator==(const Assignment&, const Assignment&) = default;
 };
 
+/// For a long list of Assignment::durables. It leaves the revision alone, because 0.2.0 skips it.
+struct DurableChange {
+  using IsObject = void;
+  StreamKey key;
+  std::vector<ConsumerConfig> put = {};
+  std::vector<std::string> removed = {};
+
+  bool empty() const { return put.empty() && removed.empty(); }
+  /// They are in the order of their names.
+  void ApplyTo(std::vector<ConsumerConfig>& durables) const;
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("put", self.put);
+    field("removed", self.removed);
+  }
+  friend bool operator==(const DurableChange&, const DurableChange&) = default;
+};
+
 /// An entry of the meta group. It holds results, so applying it decides nothing. The whole state is
 /// the change that leads to it from an empty one.
 struct MetaChange {
@@ -185,9 +204,11 @@ struct MetaChange {
   std::vector<ServerId> removed_servers = {};
   std::vector<Assignment> streams = {};
   std::vector<StreamKey> removed_streams = {};
+  std::vector<DurableChange> durables = {};
 
   bool empty() const {
-    return servers.empty() && removed_servers.empty() && streams.empty() && removed_streams.empty();
+    return servers.empty() && removed_servers.empty() && streams.empty() &&
+           removed_streams.empty() && durables.empty();
   }
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -196,13 +217,16 @@ struct MetaChange {
     field("removed_servers", self.removed_servers);
     field("streams", self.streams);
     field("removed_streams", self.removed_streams);
+    field.Optional("durables", self.durables);
   }
 };
+
+class MetaState;
 
 /// A MetaChange whose assignments the states of all stream shards share.
 struct MetaDelta {
   MetaDelta() = default;
-  explicit MetaDelta(MetaChange change);
+  MetaDelta(MetaChange change, const MetaState& before);
 
   uint64_t revision = 0;
   std::vector<ServerRecord> servers;
@@ -256,7 +280,7 @@ class MetaState {
   /// For a copy on another shard. The original keeps them, so they may be ahead of the copy.
   void UseCatalogs(std::shared_ptr<Catalogs> catalogs);
 
-  void Apply(MetaChange change) { Apply(MetaDelta(std::move(change))); }
+  void Apply(MetaChange change) { Apply(MetaDelta(std::move(change), *this)); }
   void Apply(const MetaDelta& delta);
   MetaDelta Snapshot() const;
   MetaChange Whole() const;

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/memory_guard.h"
 #include "jetstream/deadline.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/sources/fetch.h"
@@ -112,6 +113,8 @@ struct Status {
   uint64_t stream_shards = 0;      // 0.1.0 has one, and does not say
   bool takes_transfers = false;    // and recorded pull requests; 0.1.0 does not
   std::vector<Store> stores = {};  // as of `meta_revision`; 0.2.0 does not say
+  base::MemoryLevel memory_level = base::MemoryLevel::kEnough;
+  bool takes_durable_changes = false;  // 0.2.0 does not
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -136,6 +139,8 @@ struct Status {
     field("stream_shards", self.stream_shards);
     field("takes_transfers", self.takes_transfers);
     field("stores", self.stores);
+    field("memory_level", self.memory_level);
+    field("takes_durable_changes", self.takes_durable_changes);
   }
 };
 
@@ -149,6 +154,7 @@ struct Members {
   std::vector<MemberId> started = {};
   bool is_stalled = false;  // from a member in memory that is left alone: the voters that it knows
   std::vector<ConsumerConfig> durables = {};
+  std::optional<DurableChange> durable_change = {};  // in their place; nothing else is new then
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -159,6 +165,7 @@ struct Members {
     field("started", self.started);
     field("is_stalled", self.is_stalled);
     field("durables", self.durables);
+    field.Optional("durable_change", self.durable_change);
   }
 };
 
@@ -391,6 +398,20 @@ struct Fetched {
 
 /// Between a stream's leader and its successor; see docs/internals/leader-transfer.md.
 struct Transfer {
+  /// How many messages from a sequence on match the filters of a consumer.
+  struct Backlog {
+    using IsObject = void;
+    std::string consumer;
+    uint64_t from = 0;
+    uint64_t count = 0;
+
+    template <class F, class Self>
+    static void Fields(F& field, Self& self) {
+      field("consumer", self.consumer);
+      field("from", self.from);
+      field("count", self.count);
+    }
+  };
   enum class Step : uint8_t { kSubscribe, kSubscribed, kState, kStateTaken, kCancel };
   using IsObject = void;
   StreamKey key;
@@ -406,6 +427,7 @@ struct Transfer {
   uint64_t last_index = 0;
   std::vector<uint64_t> handled = {};  // by MessageKey()
   std::string clients = {};            // as handover::Writer writes it
+  std::vector<Backlog> backlogs = {};  // by name; the successor counts the others
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -420,6 +442,7 @@ struct Transfer {
     field("last_index", self.last_index);
     field("handled", self.handled);
     field("clients", self.clients);
+    field("backlogs", self.backlogs);
   }
 };
 

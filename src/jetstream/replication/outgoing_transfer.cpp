@@ -200,6 +200,11 @@ void OutgoingTransfer::Freeze() {
   state_->sent = MakeNote(note::Transfer::Step::kState);
   state_->sent.last_index = replica_.group().last_index();
   state_->sent.handled = std::move(state_->handled);
+  for (const auto& [name, consumer] : strand_.stream->consumers()) {
+    const ConsumerCursor& cursor = consumer->cursor();
+    if (!cursor.filter().all() && !cursor.has_selected() && cursor.is_exact())
+      state_->sent.backlogs.push_back({name, cursor.next(), cursor.undelivered()});
+  }
   handover::Writer clients;
   size_t batch_bytes = kExportedBatchBytesMax;
   ExportConsumerClients(*strand_.stream, clients);

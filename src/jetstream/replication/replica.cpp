@@ -170,9 +170,34 @@ void Replica::Follow() {
     damage.CheckTotals();
   }
   receiver.Continue();
-  if (!receiver.is_copying()) ids.Continue();
+  if (!receiver.is_copying()) {
+    ids.Continue();
+    ScanDeadlines();
+  }
   watch.Check();
   leadership.TryToBegin();
+}
+
+// As the leader does, so that it could take over without reading blocks.
+void Replica::ScanDeadlines() {
+  constexpr int64_t kLongestNs = 3600 * kSecondNs;
+  const store::LogDeadlines* const ttls = store_->log()->deadlines();
+  if (ttls == nullptr || !store_->is_loaded() || ttls->scan_at() == kNever) return;
+  const int64_t now_ns = strand_.now();
+  // It waits for the leader's removals, or a backlog would be listed whole.
+  if (ttls->first_listed().time_ns < now_ns - kSecondNs) return;
+  if (ttls->scan_at() <= now_ns && now() >= scans_not_before_) {
+    const std::vector<uint64_t> unread =
+        store_->log()->ScanDeadlines(now_ns, now_ns + kReadRetryNs);
+    if (store::StoredMessage message; !unread.empty()) {
+      scans_not_before_ = now() + kReadRetryNs / kMillisecondNs;
+      (void)reads.Read(unread.front(), message);  // which has damage repaired
+    }
+    files.PlanCheckpoint();  // rows may be outdated
+  }
+  const int64_t wait_ns = std::clamp(ttls->scan_at(), now_ns, now_ns + kLongestNs) - now_ns;
+  FollowAt(
+      std::max(scans_not_before_, now() + 1 + static_cast<uint64_t>(wait_ns / kMillisecondNs)));
 }
 
 void Replica::ApplyCommitted() {
@@ -230,9 +255,11 @@ void Replica::Maintain() {
 uint64_t Replica::ForgetOldIds() {
   constexpr int64_t kLongestNs = 3600 * kSecondNs;
   RecentIds& recent = store_->recent_ids();
-  if (recent.oldest() == nullptr) return kNotDue;
+  if (recent.empty()) return kNotDue;
   const int64_t window_ns = store_->config().duplicate_window_ns;
-  recent.ForgetUpTo(After(strand_.now(), -window_ns));
+  const int64_t old_ns = After(strand_.now(), -window_ns);
+  recent.ForgetUpTo(old_ns, kSliceSteps);
+  if (!recent.empty() && recent.oldest().time_ns <= old_ns) return now() + 1;
   return now() +
          static_cast<uint64_t>(std::clamp(window_ns, kSecondNs, kLongestNs) / kMillisecondNs);
 }

@@ -128,6 +128,7 @@ class Replica final : public CommitPath {
   void OpenGroup(std::optional<std::string_view> exported = {});
   void OnGroupChanged();
   void Follow();
+  void ScanDeadlines();
   void Maintain();
   /// Returns when it should be called again.
   uint64_t ForgetOldIds();
@@ -141,6 +142,7 @@ class Replica final : public CommitPath {
   Timer timer_ = Timer::Bind<&Replica::OnTimer>(this);
   uint64_t timer_at_ = kNotDue;
   uint64_t follow_at_ = kNotDue;
+  uint64_t scans_not_before_ = 0;
   bool poked_ = false;
   bool is_malformed_ = false;
   bool is_removed_ = false;

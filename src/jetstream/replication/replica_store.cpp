@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/shrink.h"
 #include "jetstream/headers.h"
+#include "jetstream/stream/log_settings.h"
 #include "store/log_cut.h"
 #include "store/subject_filter.h"
 
@@ -73,16 +74,13 @@ void ReplicaStore::SetLog(std::shared_ptr<store::MessageLog> log) {
   cached_.reset();
   savepoint_.reset();
   log_ = std::move(log);
-  if (files_ == nullptr) return;
   ConfigureLog();
+  if (files_ == nullptr) return;
   cached_.emplace(context_.engine.cache, context_, *log_);
   log_->set_on_read([this] { context_.engine.cache.Use(*cached_); });
 }
 
-void ReplicaStore::ConfigureLog() {
-  log_->set_compresses(config_.compression == Compression::kS2);
-  log_->set_pages(PagesOldBlocks(config_));
-}
+void ReplicaStore::ConfigureLog() { jetstream::ConfigureLog(config_, &context_.engine, *log_); }
 
 void ReplicaStore::Reach(const LogTotals& totals) {
   if (totals.last_sequence > log_->state().last_sequence) {

@@ -281,7 +281,7 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
   }
   // After a failed sync only the page cache has the newer copy, and the log is about to rely on it.
   if (!files->copies_agree() && !files->SaveOnce(record)) return strand.disk->error();
-  const KeptStream* const kept = FindKept(strand, record);
+  KeptStream* const kept = FindKept(strand, record);
   if (kept != nullptr) ResumeConsumers(*kept, record);
   auto store = std::make_unique<ReplicaStore>(strand, std::move(record), std::move(files));
   if (!store->Load()) return strand.disk->error();

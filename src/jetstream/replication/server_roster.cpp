@@ -122,6 +122,9 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   const auto [place, is_new] = statuses_.try_emplace(from);
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
+  short_of_memory_.erase(from);
+  if (from != cluster_.self() && now.memory_level >= base::MemoryLevel::kShort)
+    short_of_memory_.insert(from);
   if (cluster_.team().is_first()) cluster_.meta().OnGroupSeen(now.meta_group);
   cluster_.rejoin().Update();
   if (cluster_.stops() && now.hands_over && !before.hands_over) cluster_.replicas().PokeAll();
@@ -138,6 +141,25 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   cluster_.status().MarkOutdated();
   engine_.host.WantWork();
   for (const auto& [key, replica] : cluster_.replicas().all()) replica->succession.Rebalance();
+}
+
+bool ServerRoster::AllTakeDurableChanges() const {
+  return std::ranges::all_of(cluster_.state().servers(), [&](const auto& server) {
+    const note::Status* const status = StatusOf(server.first);
+    return server.second.removed_ns != 0 || (status != nullptr && status->takes_durable_changes &&
+                                             !status->hands_over && IsOnline(server.first));
+  });
+}
+
+base::MemoryLevel ServerRoster::MemoryLevelOf(const raft::Members& members) const {
+  base::MemoryLevel level = base::MemoryLevel::kEnough;
+  for (const ServerId id : short_of_memory_) {
+    const note::Status* const status = StatusOf(id);
+    if (status != nullptr && IsOnline(id) &&
+        std::ranges::count(members.voters, id, raft::ServerOf) > 0)
+      level = std::max(level, status->memory_level);
+  }
+  return level;
 }
 
 void ServerRoster::UpdateNode() {

@@ -43,6 +43,10 @@ class ServerRoster {
     const note::Status* const status = StatusOf(server);
     return status == nullptr || status->takes_transfers;
   }
+  /// Whether all members are online to stay, and understand a DurableChange.
+  bool AllTakeDurableChanges() const;
+  /// The highest among those of the other servers with these members, as far as they are short.
+  base::MemoryLevel MemoryLevelOf(const raft::Members& members) const;
   /// The others that have said that they hand over, and still have a route.
   std::vector<ServerId> Leaving() const;
   /// Whether one of those has gone silent, as in an upgrade.
@@ -64,6 +68,7 @@ class ServerRoster {
   EngineContext& engine_;
   std::map<ServerId, uint64_t> reachable_;  // since when
   std::map<ServerId, note::Status> statuses_;
+  std::set<ServerId> short_of_memory_;
   std::set<std::string> remotely_used_;  // accounts
 };
 

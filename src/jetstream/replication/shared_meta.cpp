@@ -37,7 +37,7 @@ bool SharedMeta::PredatesLeader(const Sender& sender) const {
 }
 
 void SharedMeta::Apply(MetaChange change) {
-  const auto delta = std::make_shared<const MetaDelta>(std::move(change));
+  const auto delta = std::make_shared<const MetaDelta>(std::move(change), cluster_.state());
   Follow(*delta);
   if (!cluster_.team().has_others()) return;
   view_ = view();

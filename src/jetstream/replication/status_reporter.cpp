@@ -10,6 +10,7 @@
 namespace martlet::jetstream {
 
 void StatusReporter::Work() {
+  is_outdated_ |= std::exchange(memory_level_, engine_.memory_level()) != engine_.memory_level();
   if (std::exchange(is_outdated_, false))
     cluster_.team().is_first() ? SendStatus() : cluster_.team().Report(OwnStatus());
 }
@@ -84,7 +85,9 @@ void StatusReporter::SendStatus() {
       .disk_is_full = cluster_.disk().is_full(),
       .lets_all_vote = true,
       .stream_shards = engine_.directory.shards(),
-      .takes_transfers = true};
+      .takes_transfers = true,
+      .memory_level = engine_.host.Memory().level(),
+      .takes_durable_changes = true};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});

@@ -37,6 +37,7 @@ class StatusReporter {
 
   Cluster& cluster_;
   EngineContext& engine_;
+  base::MemoryLevel memory_level_ = base::MemoryLevel::kEnough;
   bool is_outdated_ = true;
 };
 

@@ -12,6 +12,12 @@
 
 namespace martlet::jetstream {
 
+/// By `Nats-TTL` alone; kNever if it has none.
+inline int64_t EndOfTtl(const store::StoredMessage& message) {
+  const int64_t ttl = ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0);
+  return ttl > 0 && ttl <= kNever / kSecondNs ? After(message.time_ns, ttl * kSecondNs) : kNever;
+}
+
 /// For readers that may meet a message before StreamExpiry has removed it. A value.
 class ExpiryRules {
  public:

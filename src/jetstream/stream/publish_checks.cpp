@@ -8,6 +8,7 @@
 #include "base/go_text.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/counter.h"
+#include "jetstream/stream/log_settings.h"
 #include "jetstream/stream/schedule.h"
 #include "subject/subject.h"
 
@@ -187,8 +188,8 @@ ApiError PublishChecks::CheckMemory(std::string_view subject, uint64_t bytes, bo
                             exceeds(known->messages() + 1, config_.max_messages_per_subject)));
   // Among more subjects, each message keeps a few bytes.
   constexpr size_t kFewSubjects = 1024;
-  const bool is_paged_out =
-      known != nullptr && PagesOldBlocks(config_) && log_.subjects().size() <= kFewSubjects;
+  const bool is_paged_out = known != nullptr && PagesOldBlocks(config_) &&
+                            !config_.allow_message_ttl && log_.subjects().size() <= kFewSubjects;
   const bool is_remembered = has_id && config_.duplicate_window_ns > 0;
   if (!is_remembered && (replaces || (is_paged_out && !is_critical))) return {};
   return {10023, "insufficient resources: the server is near its memory limit", 503};

@@ -72,6 +72,9 @@ struct ConsumerRecord {
   // As a replica has seen them, for its next leader. They are not stored.
   int64_t delivered_at_ns = 0;
   int64_t acked_at_ns = 0;
+  // From a leader transfer; not stored either.
+  std::optional<uint64_t> backlog = {};       // see ConsumerCursor::BacklogOf()
+  std::vector<uint64_t> replaced_pulls = {};  // ids of those that the transfer brings anew
 
   /// Where the cursor is. `next` stays in front of all held messages, so that a release which does
   /// not know of them repeats messages instead of losing them.

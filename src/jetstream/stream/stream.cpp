@@ -77,7 +77,6 @@ void Stream::Update(StreamConfig config) {
   const Retention before = config_.retention;
   const int64_t history = config_.max_messages_per_subject;
   const int64_t replicas = config_.replicas;
-  const bool allowed_ttls = config_.allow_message_ttl;
   // An update that was not answered is repeated.
   const bool is_promoted =
       !config.mirror && (config_.mirror || config_.metadata.contains(kLastSequenceKey));
@@ -85,7 +84,6 @@ void Stream::Update(StreamConfig config) {
   Configure();
   if (is_promoted) SkipTo(LastSequenceOfOrigin(config_), log_.state().last_time_ns);
   retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
-  if (config_.allow_message_ttl && !allowed_ttls) expiry_.RecallTtls();
   expiry_.Arm();
   expiry_.RemoveDue();
   if (config_.retention != before || config_.replicas != replicas) consumers_.FollowReplicas();
@@ -118,14 +116,14 @@ void Stream::EndTurn() {
   storage_.EndTurn(consumers_.size());
 }
 
-std::string Stream::Load(const std::vector<ConsumerRecord>& consumers) {
+std::string Stream::Load(const std::vector<ConsumerRecord>& consumers, uint64_t ids_up_to) {
   const std::string label = "stream '" + Label() + "'";
   const int64_t began = context_.now();
   if (!storage_.Load()) {
     return storage_.damage().locked ? "a block is encrypted with another key, or was changed"
                                     : context_.disk->error();
   }
-  if (std::string error = TakeOver(consumers); !error.empty()) return error;
+  if (std::string error = TakeOver(consumers, ids_up_to); !error.empty()) return error;
   const std::chrono::nanoseconds took(context_.now() - began);
   context_.host.Report(base::LogLevel::kInfo,
                        "  Restored " + std::to_string(log_.state().messages) + " messages for " +
@@ -133,12 +131,12 @@ std::string Stream::Load(const std::vector<ConsumerRecord>& consumers) {
   return {};
 }
 
-std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
+std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers, uint64_t ids_up_to) {
   const store::ReadCheck reads(log_);
   // A replica brings the positions in its sources with it.
   if (std::string error = context_.commits->has_log() ? "" : sources_.Recover(); !error.empty())
     return error;
-  Recall();
+  Recall(ids_up_to == log_.state().last_sequence ? 0 : context_.earlier_ids_from);
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
   // Only now is it known which messages are needed.
@@ -156,31 +154,19 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers) {
 }
 
 // What stands in the headers of messages, and is asked for later.
-void Stream::Recall() {
-  const store::SubjectFilter all;
-  const uint64_t recent = log_.FromTime(context_.now() - config_.duplicate_window_ns);
-  const bool ttls =
-      config_.allow_message_ttl || config_.marker_ttl_ns > 0 || config_.allow_schedules;
+void Stream::Recall(uint64_t ids_end) {
+  scheduler_.Recall();
   store::StoredMessage message;
   Slice slice(context_);
-  const uint64_t ids_end = context_.earlier_ids_from;
-  const uint64_t end = ttls ? UINT64_MAX : ids_end;
-  const auto next = [&](uint64_t from) {
-    return config_.allow_schedules ? log_.Next(all, from) : log_.NextWithHeaders(from, end);
-  };
-  for (uint64_t at = next(ttls ? log_.state().first_sequence : recent); at != 0;
-       at = next(at + 1)) {
+  for (uint64_t at = log_.FromTime(context_.now() - config_.duplicate_window_ns);
+       (at = log_.NextWithHeaders(at, ids_end)) != 0; ++at) {
     slice.YieldIfUsed();
     ++context_.steps;
     if (!log_.Read(at, message)) continue;
-    scheduler_.OnStored(message.subject, message.headers, at, message.time_ns);
-    if (message.headers.empty()) continue;
-    const int64_t ttl =
-        config_.allow_message_ttl ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0) : 0;
-    expiry_.Add(at, message.time_ns, ttl);
-    const std::string id(HeaderOf(message.headers, "Nats-Msg-Id"));
-    if (at >= recent && at < ids_end && !id.empty()) writer_.RecallId(id, at, message.time_ns);
+    const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
+    if (!id.empty()) writer_.ids().Add(id, at, message.time_ns);
   }
+  writer_.IndexIds();
   if (log_.Read(log_.state().last_sequence, message)) {
     writer_.RecallLastId(HeaderOf(message.headers, "Nats-Msg-Id"));
   }
@@ -226,7 +212,6 @@ bool Stream::Remove(uint64_t sequence, bool lasting) {
 void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
   ++context_.steps;
   for (StreamBackup* const backup : backups_) backup->OnRemoved(*this, sequence);
-  expiry_.OnRemoved(sequence);
   scheduler_.OnRemoved(subject, sequence);
   // Replicas compare their totals, so nothing may come back on one of them.
   Apply(op::Remove{sequence, lasting || context_.commits->has_log()});
@@ -260,7 +245,6 @@ bool Stream::PurgeAll() {
   if (!backups_.empty() || (context_.commits->has_log() && config_.storage == Storage::kMemory))
     return false;
   Apply(op::RemoveBelow{log_.state().last_sequence + 1});
-  expiry_.Clear();
   scheduler_.Clear();
   consumers_.OnEmptied();
   storage_.NoteRemoval();

@@ -75,9 +75,10 @@ class Stream {
 
   /// Takes messages and consumers from the files. Once, after a start. Returns an empty text, or
   /// why it cannot read all of them; the stream must not be used then. `consumers` have no files.
-  std::string Load(const std::vector<ConsumerRecord>& consumers);
+  /// If `ids_up_to` is its last sequence, the caller brings the recent ids.
+  std::string Load(const std::vector<ConsumerRecord>& consumers, uint64_t ids_up_to);
   /// The same for a stream that came with its log.
-  std::string TakeOver(const std::vector<ConsumerRecord>& consumers);
+  std::string TakeOver(const std::vector<ConsumerRecord>& consumers, uint64_t ids_up_to = 0);
   /// After that: the id of a message that was stored and removed before.
   void RecallRemovedId(std::string_view id, uint64_t sequence, int64_t time_ns) {
     writer_.RecallId(id, sequence, time_ns);
@@ -162,7 +163,7 @@ class Stream {
   friend class StreamMemory;
 
   void Configure();
-  void Recall();
+  void Recall(uint64_t ids_end);
   void ReportUsage();
   void Erase(uint64_t sequence, std::string_view subject, bool lasting);
 

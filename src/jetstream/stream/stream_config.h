@@ -246,12 +246,6 @@ ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after);
 /// `martlet jetstream migrate` has left there. Adds it to theirs, unless they name a stage.
 void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted);
 
-/// Not with settings that remove messages all over the log, each of which would load its block.
-inline bool PagesOldBlocks(const StreamConfig& config) {
-  return config.storage == Storage::kFile && config.max_messages_per_subject <= 0 &&
-         !config.allow_message_ttl && !config.allow_schedules && !config.allow_rollup;
-}
-
 /// One sentence for each setting that is accepted for compatibility but has no effect.
 /// `why_no_direct`: see WhyNoMirrorDirect(). `is_placed`: by a cluster.
 std::vector<std::string> IgnoredSettings(const StreamConfig& config, std::string_view why_no_direct,

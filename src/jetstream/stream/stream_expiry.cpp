@@ -27,42 +27,24 @@ StreamExpiry::StreamExpiry(Stream& stream, StreamWriter& writer)
 void StreamExpiry::Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds) {
   ageless_below_ = std::min(ageless_below_, sequence);  // a mirror may be cut back
   if (config_.max_age_ns > 0) WakeBy(After(time_ns, config_.max_age_ns));
-  if (ttl_seconds <= 0 || ttl_seconds > kNever / kSecondNs) return;
-  const int64_t due = After(time_ns, ttl_seconds * kSecondNs);
-  OnRemoved(sequence);
-  expiries_.emplace(due, sequence);
-  times_.emplace(sequence, due);
-  WakeBy(due);
+  if (ttl_seconds > 0) WakeForTtls();
 }
 
-void StreamExpiry::OnRemoved(uint64_t sequence) {
-  const auto found = times_.find(sequence);
-  if (found == times_.end()) return;
-  expiries_.erase({found->second, sequence});
-  times_.erase(found);
+// A scan that is ahead of time keeps no input waiting.
+int64_t StreamExpiry::ScanAt() const {
+  const store::LogDeadlines& ttls = *log_.deadlines();
+  return std::min(ttls.unlisted_from(), std::max(ttls.scan_at(), scans_not_before_ns_));
 }
 
-void StreamExpiry::Clear() {
-  expiries_.clear();
-  times_.clear();
+void StreamExpiry::WakeForTtls() {
+  if (log_.deadlines() != nullptr)
+    WakeBy(std::min(log_.deadlines()->first_listed().time_ns, ScanAt()));
 }
 
 void StreamExpiry::Arm() {
+  WakeForTtls();
   if (config_.max_age_ns > 0 && log_.state().messages > 0) {
     WakeBy(After(log_.FirstTime(), config_.max_age_ns));
-  }
-}
-
-void StreamExpiry::RecallTtls() {
-  const store::SubjectFilter all;
-  store::StoredMessage message;
-  Slice slice(context_);
-  for (uint64_t at = log_.Next(all, log_.state().first_sequence); at != 0;
-       at = log_.Next(all, at + 1)) {
-    slice.YieldIfUsed();
-    ++context_.steps;
-    if (!log_.HasHeaders(at) || !stream_.Read(at, message)) continue;
-    Add(at, message.time_ns, ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0));
   }
 }
 
@@ -79,7 +61,9 @@ bool StreamExpiry::BeginTurn() {
   turn_ns_ = context_.now();
   // Timers do not notice a clock that jumps ahead.
   if (is_wanted_ || is_behind_ || next_ns_ < turn_ns_ - 2 * kSoonestNs) RemoveSlice();
-  return !is_behind_;
+  // Without memory for their blocks, removals may never catch up, and a purge must get through.
+  return !is_behind_ ||
+         (config_.allow_message_ttl && context_.engine.memory_level() >= base::MemoryLevel::kShort);
 }
 
 // With a failed disk, a removal would turn the answer to a read into an error.
@@ -102,8 +86,7 @@ bool StreamExpiry::WantRemoval(int64_t by_ns) {
 }
 
 bool StreamExpiry::CheckExpired(const store::StoredMessage& message) {
-  const auto own = times_.find(message.sequence);
-  const bool has_expired = (own != times_.end() && own->second <= turn_ns_) ||
+  const bool has_expired = (config_.allow_message_ttl && EndOfTtl(message) <= turn_ns_) ||
                            (config_.max_age_ns > 0 && message.sequence >= ageless_below_ &&
                             After(message.time_ns, config_.max_age_ns) <= turn_ns_);
   is_wanted_ |= has_expired;
@@ -165,16 +148,30 @@ int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
   return kNever;
 }
 
+// Removals come before scans, or a backlog would be listed whole.
 int64_t StreamExpiry::ExpireByTtl(int64_t now_ns) {
+  const store::LogDeadlines* const ttls = log_.deadlines();
+  if (ttls == nullptr) return kNever;
   const Slice slice(context_);
-  while (!expiries_.empty()) {
-    const auto [due, sequence] = *expiries_.begin();
-    if (due > now_ns || !slice.has_room()) return due;
-    Expire(sequence);
-    if (log_.Has(sequence)) return now_ns + kReadRetryNs;
-    OnRemoved(sequence);
+  for (bool has_scanned = false;;) {
+    if (const auto [due, sequence] = ttls->first_listed(); due <= now_ns) {
+      if (!slice.has_room()) return due;
+      const uint64_t loads = log_.pager().loads();
+      Expire(sequence);
+      if (log_.Has(sequence)) return now_ns + kReadRetryNs;
+      if (log_.pager().loads() == loads) continue;
+      // In the order of their times, each could load its block again.
+      for (const uint64_t other : log_.DueBeside(sequence, now_ns)) {
+        if (slice.has_room()) Expire(other);
+      }
+      context_.steps += kSliceSteps / 2;
+    } else if (ScanAt() > now_ns || std::exchange(has_scanned, true)) {
+      return std::min(due, ScanAt());
+    } else {
+      scans_not_before_ns_ =
+          now_ns + (stream_.storage().ScanDeadlines(now_ns) ? kSoonestNs : kReadRetryNs);
+    }
   }
-  return kNever;
 }
 
 void StreamExpiry::Expire(uint64_t sequence) {

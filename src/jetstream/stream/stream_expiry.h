@@ -2,10 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <utility>
-
-#include <absl/container/btree_map.h>
-#include <absl/container/btree_set.h>
 
 #include "jetstream/context.h"
 #include "jetstream/settings.h"
@@ -33,13 +29,8 @@ class StreamExpiry {
 
   /// Notes a message, and moves the timer forward if it expires before all others.
   void Add(uint64_t sequence, int64_t time_ns, int64_t ttl_seconds);
-  void OnRemoved(uint64_t sequence);
-  /// All messages were removed.
-  void Clear();
-  /// Follows `max_age` after a start or an update.
+  /// Follows `max_age` and the log's deadlines after a start or an update.
   void Arm();
-  /// An update has allowed TTLs, which copies of other streams' messages may have already.
-  void RecallTtls();
 
   /// Before the input of each turn. Returns false if that must wait for more removals.
   bool BeginTurn();
@@ -62,6 +53,8 @@ class StreamExpiry {
  private:
   /// Never postpones the timer, or a steady flow of messages would keep it from firing.
   void WakeBy(int64_t due_ns);
+  int64_t ScanAt() const;
+  void WakeForTtls();
   void OnTimer() { is_wanted_ = true; }
   void RemoveSlice();
   bool CheckExpired(const store::StoredMessage& message);
@@ -78,13 +71,11 @@ class StreamExpiry {
   Context& context_;
   const StreamConfig& config_;
   const store::MessageLog& log_;
-  // The messages with a time of their own, by that time and by sequence.
-  absl::btree_set<std::pair<int64_t, uint64_t>> expiries_;
-  absl::btree_map<uint64_t, int64_t> times_;
   uint64_t ageless_below_ = 0;  // all messages before this one have `Nats-TTL: never`
   int64_t due_ns_ = 0;          // of the timer
   int64_t next_ns_ = kNever;    // nothing is to be removed before this time
   int64_t turn_ns_ = 0;
+  int64_t scans_not_before_ns_ = 0;
   bool is_wanted_ = false;  // a slice in the next turn
   bool is_behind_ = false;  // the last slice was not enough
   Timer timer_ = Timer::Bind<&StreamExpiry::OnTimer>(this);

@@ -1,6 +1,8 @@
 #include "jetstream/stream/stream_scheduler.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "base/go_text.h"
 #include "jetstream/headers.h"
@@ -11,6 +13,61 @@ namespace martlet::jetstream {
 
 StreamScheduler::StreamScheduler(Stream& stream, StreamWriter& writer)
     : context_(stream.context()), config_(stream.config()), log_(stream.log()), writer_(writer) {}
+
+// Only the last message of a subject can be a schedule.
+void StreamScheduler::Recall() {
+  if (!config_.allow_schedules) return;
+  Slice slice(context_);
+  store::StoredMessage message;
+  // By the last message of their targets, so that each block is paged in about once.
+  std::map<std::pair<uint64_t, std::string>, std::set<uint64_t>> fired;
+  for (const uint64_t last : log_.LastOfEach({})) {
+    slice.YieldIfUsed();
+    ++context_.steps;
+    if (!log_.HasHeaders(last) || !log_.Read(last, message) ||
+        HeaderOf(message.headers, "Nats-Schedule").empty())
+      continue;
+    ApiError error;
+    const auto next = NextFiring(message.headers, message.time_ns, context_.now(), error);
+    if (!next) continue;
+    schedules_.Set(std::string(message.subject), {last, next->time_ns});
+    if (!next->repeats) continue;
+    const auto first = NextFiring(message.headers, message.time_ns, message.time_ns, error);
+    if (!first || first->time_ns > log_.state().last_time_ns) continue;
+    const std::string target(config_.transform ? ""
+                                               : HeaderOf(message.headers, "Nats-Schedule-Target"));
+    fired[{log_.Last(target), target}].insert(last);
+  }
+  for (auto& [target, schedules] : fired) RecallFirings(target.second, std::move(schedules), slice);
+  Arm();
+}
+
+// It goes back in growing ranges, and reads each forwards, as the files are read ahead.
+void StreamScheduler::RecallFirings(const std::string& target, std::set<uint64_t> schedules,
+                                    Slice& slice) {
+  const store::SubjectFilter filter({target});
+  store::StoredMessage message;
+  for (uint64_t end = log_.Last(target) + 1, length = 1;
+       !schedules.empty() && end > *schedules.begin(); length *= 2) {
+    const uint64_t begin = end - std::min(length, end - *schedules.begin());
+    std::set<uint64_t> found;
+    for (uint64_t at = begin; (at = log_.Next(filter, at)) != 0 && at < end; ++at) {
+      slice.YieldIfUsed();
+      ++context_.steps;
+      if (!log_.HasHeaders(at) || !log_.Read(at, message)) continue;
+      const std::string scheduler(HeaderOf(message.headers, "Nats-Scheduler"));
+      const Schedules::Entry* const entry = schedules_.Find(scheduler);
+      if (entry == nullptr || entry->sequence > at || !schedules.contains(entry->sequence))
+        continue;
+      if (const auto next = ParseTime(HeaderOf(message.headers, "Nats-Schedule-Next"))) {
+        found.insert(entry->sequence);
+        schedules_.Set(scheduler, {entry->sequence, *next});
+      }
+    }
+    for (const uint64_t one : found) schedules.erase(one);
+    end = begin;
+  }
+}
 
 // Any other message on its subject ends a schedule, also a scheduled one. What a schedule has
 // produced says when it is due again, so that a start finds it.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,7 +28,9 @@ class StreamScheduler {
   StreamScheduler(const StreamScheduler&) = delete;
   StreamScheduler& operator=(const StreamScheduler&) = delete;
 
-  /// Call it for each new message, and for each stored one after a start.
+  /// Finds the schedules in the log, after a start.
+  void Recall();
+  /// Call it for each new message.
   void OnStored(std::string_view subject, std::string_view headers, uint64_t sequence,
                 int64_t time_ns);
   void OnRemoved(std::string_view subject, uint64_t sequence) {
@@ -39,6 +42,8 @@ class StreamScheduler {
   void Clear() { schedules_ = {}; }
 
  private:
+  /// Has these schedules go on as their last messages on `target` say.
+  void RecallFirings(const std::string& target, std::set<uint64_t> schedules, Slice& slice);
   void Arm();
   void OnTimer();
   /// Returns when it is due again; INT64_MAX: never.

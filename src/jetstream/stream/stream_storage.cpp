@@ -6,6 +6,7 @@
 #include <string>
 
 #include "jetstream/account.h"
+#include "jetstream/stream/log_settings.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -31,9 +32,8 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
 
 void StreamStorage::Configure() {
   const bool compresses = config_.compression == Compression::kS2;
-  log_.set_compresses(compresses);
   const bool begins_paging = !log_.pager().is_enabled() && PagesOldBlocks(config_);
-  log_.set_pages(PagesOldBlocks(config_));
+  ConfigureLog(config_, &context_.engine, log_);
   // The search for waste finds the blocks that were full before.
   if ((compresses || begins_paging) && files_ != nullptr && log_.state().messages > 0)
     housekeeper_.OnRemoved();
@@ -45,6 +45,14 @@ bool StreamStorage::FinishErasure() {
   if (!awaited && !has_unerased_) return true;
   has_unerased_ = !log_.is_erased() || !context_.engine.journal->Close();
   return !has_unerased_ || !awaited;
+}
+
+bool StreamStorage::ScanDeadlines(int64_t now_ns) {
+  NoteRemoval();  // rows may be outdated afterwards
+  const std::vector<uint64_t> unread = log_.ScanDeadlines(now_ns, now_ns + kReadRetryNs);
+  store::StoredMessage message;
+  for (const uint64_t sequence : unread) stream_.Read(sequence, message);
+  return unread.empty();
 }
 
 void StreamStorage::OnLoaded() {

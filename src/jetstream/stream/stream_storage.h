@@ -60,6 +60,8 @@ class StreamStorage {
   bool Load();
   /// The whole stream is loaded.
   void OnLoaded();
+  /// See store::MessageLog. It drops damaged messages. False: some could not be read.
+  bool ScanDeadlines(int64_t now_ns);
   /// Puts the configuration where a start finds it.
   bool Save(const StreamConfig& config);
   bool RemoveFiles();

@@ -57,17 +57,21 @@ void StreamWriter::Configure() {
 
 void StreamWriter::RecallId(std::string_view id, uint64_t sequence, int64_t time_ns) {
   ids_.Add(id, sequence, time_ns);
-  ids_.Index(1);
-  if (!id_timer_.armed())
-    context_.ArmAt(id_timer_, After(ids_.oldest()->time_ns, config_.duplicate_window_ns));
+  IndexIds();
+}
+
+void StreamWriter::IndexIds() {
+  ids_.IndexAll();
+  if (!id_timer_.armed() && !ids_.empty())
+    context_.ArmAt(id_timer_, After(ids_.oldest().time_ns, config_.duplicate_window_ns));
 }
 
 uint64_t StreamWriter::FindId(std::string_view id, int64_t now_ns) {
   const int64_t old_ns = After(now_ns, -config_.duplicate_window_ns);
   ids_.ForgetUpTo(old_ns, 2);  // more than are added
   const auto find = [&](const RecentIds* ids) {
-    const RecentIds::Id* const found = ids != nullptr ? ids->Find(id) : nullptr;
-    return found != nullptr && found->time_ns > old_ns ? found->sequence : 0;
+    const auto found = ids != nullptr ? ids->Find(id) : std::nullopt;
+    return found && found->time_ns > old_ns ? found->sequence : 0;
   };
   const uint64_t sequence = find(&ids_);
   return sequence != 0 ? sequence : find(context_.earlier_ids);
@@ -77,8 +81,8 @@ uint64_t StreamWriter::FindId(std::string_view id, int64_t now_ns) {
 void StreamWriter::OnIdTimer() {
   const int64_t now = context_.now();
   ids_.ForgetUpTo(After(now, -config_.duplicate_window_ns), kSliceSteps);
-  if (ids_.oldest() == nullptr) return;
-  const int64_t next = After(ids_.oldest()->time_ns, config_.duplicate_window_ns);
+  if (ids_.empty()) return;
+  const int64_t next = After(ids_.oldest().time_ns, config_.duplicate_window_ns);
   if (next != kNever) context_.ArmAt(id_timer_, next <= now ? now : After(next, kSecondNs));
 }
 
@@ -165,12 +169,17 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (!ttl_seconds) return {10165, "invalid per-message TTL"};
   const bool rolls_up = rollup != Rollup::kNone;
   if (ApiError error = checks.CheckRoom(subject, headers, body, rolls_up)) return error;
-  if (const base::MemoryLevel level = context_.engine.memory_level();
+  if (const base::MemoryLevel level =
+          std::max(context_.engine.memory_level(), context_.peer_memory_level);
       level >= base::MemoryLevel::kShort && !stores_batch_) [[unlikely]] {
     if (ApiError error = checks.CheckMemory(subject, static_cast<uint64_t>(size), !id.empty(),
                                             rollup, level == base::MemoryLevel::kCritical))
       return error;
   }
+  // Nothing records an unfinished rollup for the next start or leader.
+  if (rolls_up && original == nullptr && !stores_batch_ &&
+      !log_.CanRemove(rollup == Rollup::kSubject ? subject : std::string_view()))
+    return StoreFailed(context_.disk->error());
   if (trial_) return {};
   const uint64_t previous = republish_ ? log_.Last(subject) : 0;
   sequence = stream_.Append(subject, headers, body, now, *ttl_seconds);

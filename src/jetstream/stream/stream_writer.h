@@ -39,7 +39,9 @@ class StreamWriter {
   /// After a start: the id of the last message.
   void RecallLastId(std::string_view id) { last_id_ = id; }
   /// Some may have left the duplicate window.
-  const RecentIds& ids() const { return ids_; }
+  RecentIds& ids() { return ids_; }
+  /// After some were added to ids().
+  void IndexIds();
   const std::string& last_id() const { return last_id_; }
 
   /// The subject after the stream's transform: the argument, or valid until the next call.

@@ -8,7 +8,6 @@
 #include "handover/fields.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
-#include "jetstream/replication/replica.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -48,10 +47,6 @@ void ImportConsumerClients(handover::Reader& in, Stream& stream) {
     Consumer* const consumer = stream.consumers().Find(one.Text());
     if (consumer == nullptr) continue;
     one.Isolate([&](handover::Reader& state) { consumer->Import(state); });
-    // The other replicas need the requests as they are now.
-    const Replica* const replica = stream.context().replica;
-    if (replica != nullptr && replica->has_other_voters() && !consumer->config().is_push())
-      consumer->WantWholeSave();
   }
 }
 
@@ -65,6 +60,8 @@ void Consumer::Import(handover::Reader& in) {
   pull_.Import(in);
   push_.Import(in);
   pace_.Import(in);
+  // The other replicas need the requests as they are now.
+  if (pull_.requests().has_changes()) checkpoint_.Change(true);
   if (pull_.waiting() > 0) WantDelivery();
 }
 

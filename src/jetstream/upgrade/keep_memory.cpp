@@ -16,8 +16,10 @@ namespace {
 void KeepReplica(Replica& replica, KeptStream& kept) {
   ReplicaStore& store = replica.store();
   kept.created_ns = store.created_ns();
+  if (replica.strand().engine.kept->takes_id_chunks)
+    kept.id_chunks = store.recent_ids().TakeChunks();
   store.recent_ids().ForEach([&](const RecentIds::Id& id) {
-    kept.ids.push_back({id.text, id.sequence, id.time_ns});
+    kept.ids.push_back({std::string(id.text), id.sequence, id.time_ns});
   });
   if (store.files() != nullptr && store.consumers() == 0) return;
   StreamRecord record = store.Record();
@@ -49,13 +51,19 @@ void StreamMemory::Keep(Stream& stream, KeptStream& kept) {
     kept.sources = stream.storage().positions().Records();
     kept.log = stream.storage().shared_log();
   }
-  // The next engine finds the other ids in the headers.
   const store::MessageLog& log = stream.log();
-  const RecentIds& ids = stream.writer_.ids();
+  RecentIds& ids = stream.writer_.ids();
   const int64_t old_ns = After(stream.context().now(), -stream.config().duplicate_window_ns);
+  if (stream.context().engine.kept->takes_id_chunks && !stream.storage().failed() &&
+      log.state().last_time_ns > old_ns) {
+    kept.id_chunks = ids.TakeChunks();
+    kept.ids_up_to = log.state().last_sequence;
+  }
+  // Otherwise the next engine finds the other ids in the headers.
   ids.ForEach([&](const RecentIds::Id& id) {
-    if (id.time_ns > old_ns && !log.Has(id.sequence) && ids.Find(id.text) == &id)
-      kept.ids.push_back({id.text, id.sequence, id.time_ns});
+    if (id.time_ns > old_ns && !log.Has(id.sequence) &&
+        ids.Find(id.text).value_or(id).sequence == id.sequence)
+      kept.ids.push_back({std::string(id.text), id.sequence, id.time_ns});
   });
   if (!log.Has(log.state().last_sequence)) kept.last_id = stream.writer_.last_id();
   for (const auto& [name, consumer] : stream.consumers()) {
@@ -71,7 +79,12 @@ void StreamMemory::Keep(Stream& stream, KeptStream& kept) {
   }
 }
 
-void StreamMemory::Resume(const KeptStream& kept, Stream& stream) {
+void StreamMemory::Resume(KeptStream& kept, Stream& stream) {
+  // The id of a message that the files have lost must not turn its retry into a duplicate.
+  if (kept.ids_up_to <= stream.log().state().last_sequence) {
+    stream.writer_.ids().AddChunks(std::move(kept.id_chunks));
+    stream.writer_.IndexIds();
+  }
   for (const KeptId& id : kept.ids) stream.RecallRemovedId(id.text, id.sequence, id.time_ns);
   if (!kept.last_id.empty()) stream.writer_.RecallLastId(kept.last_id);
   for (const ConsumerActivity& activity : kept.activities) {
@@ -91,8 +104,8 @@ void KeepMemory(Strand& strand) {
   }
   if (kept.log != nullptr) {
     kept.totals = LogTotals::Of(kept.log->state());
-  } else if (kept.ids.empty() && kept.last_id.empty() && kept.consumers.empty() &&
-             kept.activities.empty()) {
+  } else if (kept.ids.empty() && kept.id_chunks.empty() && kept.ids_up_to == 0 &&
+             kept.last_id.empty() && kept.consumers.empty() && kept.activities.empty()) {
     return;
   }
   memory.Add(std::move(kept));
@@ -119,7 +132,8 @@ void ResumeConsumers(const KeptStream& kept, StreamRecord& record) {
   }
 }
 
-void ResumeIds(const KeptStream& kept, ReplicaStore& store) {
+void ResumeIds(KeptStream& kept, ReplicaStore& store) {
+  store.recent_ids().AddChunks(std::move(kept.id_chunks));
   for (const KeptId& id : kept.ids) store.recent_ids().Add(id.text, id.sequence, id.time_ns);
 }
 

@@ -25,7 +25,7 @@ void ForgetKept(const Context& context);
 
 /// For the record of a replica, before a store is made of it, and for that store.
 void ResumeConsumers(const KeptStream& kept, StreamRecord& record);
-void ResumeIds(const KeptStream& kept, ReplicaStore& store);
+void ResumeIds(KeptStream& kept, ReplicaStore& store);
 /// Makes the replica in memory that was kept for this strand, if there is one. REQUIRES: the
 /// cluster is started, and the strand has no replica.
 void ResumeReplica(Cluster& cluster, Strand& strand);
@@ -35,7 +35,7 @@ class StreamMemory {
  public:
   static void Keep(Stream& stream, KeptStream& kept);
   /// The stream has its messages and consumers.
-  static void Resume(const KeptStream& kept, Stream& stream);
+  static void Resume(KeptStream& kept, Stream& stream);
 };
 
 }  // namespace martlet::jetstream

@@ -11,6 +11,7 @@
 #include "base/heap_trim.h"
 #include "jetstream/backup/stream_draft.h"
 #include "jetstream/replication/wire.h"
+#include "jetstream/stream/recent_ids.h"
 #include "jetstream/upgrade/kept_stream.h"
 #include "raft/bytes.h"
 #include "store/log_transfer.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr char kKeptStreamFrame = 's';
 constexpr char kKeptMessagesFrame = 'm';
 constexpr char kKeptBlockFrame = 'b';
+constexpr char kKeptIdsFrame = 'i';
 constexpr size_t kKeptLengthBytes = 8;
 constexpr size_t kKeptHeadBytes = 1 + kKeptLengthBytes;
 constexpr uint32_t kKeptSeed = 0;
@@ -143,6 +145,11 @@ bool KeptMemory::WriteNext(std::string& frame) {
   const KeptStream& stream = *streams_->begin()->second;
   store::LogTransfer::Blocks& rest = streams_->rest;
   if (rest.empty()) {
+    // In front, so that a failure among them leaves the stream whole in here.
+    for (const std::string& chunk : stream.id_chunks) {
+      BeginKeptFrame(kKeptIdsFrame, frame);
+      if (!WriteFrame(frame.append(chunk))) return false;
+    }
     BeginKeptFrame(kKeptStreamFrame, frame);
     WireWriter(frame).Write(stream);
     if (!WriteFrame(frame)) return false;
@@ -210,6 +217,7 @@ std::string KeptMemory::ReadFrames() {
     const std::string label = stream->account + " > " + stream->name;
     if (!FinishReading(std::move(stream))) lose("stream '" + label + "' is incomplete");
   };
+  std::vector<std::string> id_chunks;  // of the next stream
   std::string head;
   std::string bytes;
   while (file_.unread_bytes() > 0) {
@@ -219,9 +227,15 @@ std::string KeptMemory::ReadFrames() {
       lose("their file cannot be read: " + std::generic_category().message(errno));
       break;
     }
+    if (head.front() == kKeptIdsFrame) {
+      RecentIds::IsChunk(bytes) ? id_chunks.push_back(bytes)
+                                : lose("recent message ids are invalid");
+      continue;
+    }
     if (head.front() == kKeptStreamFrame) {
       finish();
       stream = std::make_unique<KeptStream>();
+      stream->id_chunks.swap(id_chunks);
       if (FromWire(bytes, *stream)) {
         if (!stream->record) continue;
         stream->log = std::make_shared<store::MessageLog>();

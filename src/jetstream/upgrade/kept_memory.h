@@ -27,10 +27,9 @@ struct KeptStream;
 /// For a binary with handover::kMappedStreams, MoveBlock() copies most messages beforehand, while
 /// their streams still serve. These stay in the file afterwards, so only their index is rebuilt.
 ///
-///   file   those blocks; for each stream a frame with its KeptStream, then frames with its
-///   messages frame  kind (1) | length (8) | as in wire.h, or records of store/record.h, or a block
-///   block  offset (8) | length (8) | the offset of each message in it (4)         all little
-///   endian
+///   file   those blocks; for each stream frames with its ids, its KeptStream, and its messages
+///   frame  kind (1) | length (8) | a chunk of RecentIds, as in wire.h, records, or a block
+///   block  offset (8) | length (8) | the offset of each message in it (4); all little endian
 ///
 /// Nothing is encrypted, as nothing was in the heap that it comes from.
 ///
@@ -74,6 +73,8 @@ class KeptMemory {
 
   /// Cluster::run() of the engine that has closed. 0: none, or some of its memory is lost.
   uint64_t run = 0;
+  /// Whether the next binary has handover::kIdChunks.
+  bool takes_id_chunks = false;
 
  private:
   static constexpr size_t kSliceBytes = size_t{8} << 20;

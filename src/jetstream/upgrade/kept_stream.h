@@ -65,6 +65,10 @@ struct KeptStream {
   std::string member = {};                      // of a replica: raft::Group::Export()
   std::shared_ptr<store::MessageLog> log = {};  // its messages follow the other members
 
+  // In the place of `ids`, for a binary with handover::kIdChunks.
+  std::vector<std::string> id_chunks = {};  // they precede the other members
+  uint64_t ids_up_to = 0;                   // the last sequence of a stream that is no replica
+
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("account", self.account);
@@ -78,6 +82,7 @@ struct KeptStream {
     field("totals", self.totals);
     field("sources", self.sources);
     field("member", self.member);
+    field("ids_up_to", self.ids_up_to);
   }
 };
 

@@ -1,9 +1,12 @@
 // Streams whose old blocks have no entries in memory, also while the disk refuses to read them.
+#include <map>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "fresh_seeds.h"
+#include "rounds.h"
 #include "world.h"
 
 namespace martlet::jetstream {
@@ -28,10 +31,13 @@ class ColdBlocks : public testing::Test {
         R"({"stream_name":"S","config":{"durable_name":"c","ack_policy":"explicit","ack_wait":900000000000)" +
             members + "}}");
   }
+  static std::string Header(const std::string& lines) {
+    return "NATS/1.0\r\n" + lines + "\r\n\r\n";
+  }
   // Odd sequences are on s.1.
-  void Fill(int messages = 600) {
+  void Fill(int messages = 600, const std::string& headers = {}) {
     for (int at = 1; at <= messages; ++at)
-      world_.Publish("s." + std::to_string(at % 2), std::to_string(at));
+      world_.Publish("s." + std::to_string(at % 2), std::to_string(at), {}, headers);
     world_.Work();
     Wait();
   }
@@ -73,7 +79,9 @@ class ColdBlocks : public testing::Test {
 TEST_F(ColdBlocks, AStartPagesInOnlyWhereConsumersStand) {
   for (const char* const members :
        {"", R"(,"retention":"workqueue")", R"(,"retention":"interest")",
-        R"(,"max_age":9000000000000)", R"(,"compression":"s2")", R"(,"max_bytes":9000000)"}) {
+        R"(,"max_age":9000000000000)", R"(,"compression":"s2")", R"(,"max_bytes":9000000)",
+        R"(,"allow_msg_ttl":true)", R"(,"allow_msg_schedules":true)",
+        R"(,"allow_rollup_hdrs":true)", R"(,"max_msgs_per_subject":9000)"}) {
     SCOPED_TRACE(members);
     Configure("CREATE", members);
     AddConsumer(R"(,"filter_subject":"s.1")");
@@ -168,12 +176,127 @@ TEST_F(ColdBlocks, LimitsApplyWhenTheDiskIsBack) {
   }
 }
 
-TEST_F(ColdBlocks, ARollupEndsWhenTheDiskIsBack) {
-  Configure("CREATE", "");
+TEST_F(ColdBlocks, AStartReadsNoOldMessagesForTtlsOrSchedules) {
+  Configure("CREATE",
+            R"(,"allow_msg_ttl":true,"allow_msg_schedules":true,"duplicate_window":1000000000)");
+  world_.Ask("s.clock", "", Header("Nats-Schedule: @every 5s\r\nNats-Schedule-Target: s.1"));
+  const auto read_by_start = [&](int added) {
+    Fill(added, Header("Nats-TTL: 24h"));
+    const uint64_t before = disk_.read();
+    Restart();
+    return disk_.read() - before;
+  };
+  const uint64_t small = read_by_start(600);
+  // These small blocks have a row for every fifty messages.
+  const uint64_t large = read_by_start(5400);
+  EXPECT_LT(large, small + log().state().bytes / 16);
+  EXPECT_EQ(log().deadlines()->listed(), 0U);
+  const uint64_t last = log().state().last_sequence;
+  for (int second = 0; second < 5; ++second) world_.Pass(kSecondNs);
+  EXPECT_EQ(log().state().last_sequence, last + 1);
+}
+
+TEST_F(ColdBlocks, AScheduleKeepsItsPhaseBehindOtherMessages) {
+  Configure("CREATE", R"(,"allow_msg_schedules":true)");
+  world_.Ask("s.clock", "", Header("Nats-Schedule: @every 100s\r\nNats-Schedule-Target: s.1"));
+  for (int second = 0; second < 250; ++second) world_.Pass(kSecondNs);
   Fill();
-  Configure("UPDATE", R"(,"allow_rollup_hdrs":true)");
+  Restart();
+  world_.Pass(35 * kSecondNs);
+  EXPECT_EQ(log().state().messages, 603U);
+  world_.Pass(6 * kSecondNs);
+  EXPECT_EQ(log().state().messages, 604U);
+}
+
+TEST_F(ColdBlocks, MixedTtlsEndOnTimeThroughRestarts) {
+  for (const uint64_t seed : TestSeeds(Rounds(10U))) {
+    SCOPED_TRACE(seed);
+    base::Random random(seed);
+    Configure("CREATE", std::string(R"(,"allow_msg_ttl":true)") +
+                            (seed % 2 == 0 ? "" : R"(,"compression":"s2")"));
+    std::map<uint64_t, int64_t> ends;
+    for (int step = 0; step < 40; ++step) {
+      for (uint32_t left = random.Below(80); left > 0; --left) {
+        const int64_t ttl = random.Below(4) == 0 ? 0 : 1 + random.Below(2U << random.Below(14));
+        world_.Ask("s." + std::to_string(left % 2), std::string(40, 'x'),
+                   ttl == 0 ? "" : Header("Nats-TTL: " + std::to_string(ttl)));
+        ends[log().state().last_sequence] =
+            ttl == 0 ? kNever : log().state().last_time_ns + ttl * kSecondNs;
+      }
+      if (const uint64_t one = random.Below(1000); ends.erase(one) > 0)
+        Api("STREAM.MSG.DELETE.S", R"({"seq":)" + std::to_string(one) + "}");
+      if (random.Below(2) == 0) Wait();
+      if (random.Below(4) == 0) random.Below(2) == 0 ? Restart() : world_.Start();
+      world_.Pass(random.Below(300) * kSecondNs + 137 * kMillisecondNs);
+      const int64_t before = world_.Find("S")->context().ReadClock();
+      for (int turn = 0; turn < 20; ++turn) world_.Pass(10 * kMillisecondNs);
+      const int64_t after = world_.Find("S")->context().ReadClock();
+      for (const auto& [sequence, end] : ends)
+        ASSERT_TRUE(log().Has(sequence) ? end > before : end <= after)
+            << sequence << " " << end - before;
+    }
+    Api("STREAM.DELETE.S");
+  }
+}
+
+TEST_F(ColdBlocks, TtlsEndAroundABlockThatCannotBeRead) {
+  Configure("CREATE", R"(,"allow_msg_ttl":true)");
+  Fill(600, Header("Nats-TTL: 1h"));
   Refuse(250);
-  world_.Ask("s.1", "", "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n");
+  world_.Pass(3600 * kSecondNs);
+  Wait();
+  EXPECT_TRUE(log().Has(250));
+  EXPECT_LT(log().state().messages, 100U);
+  Heal();
+  EXPECT_EQ(log().state().messages, 0U);
+}
+
+TEST_F(ColdBlocks, ADamagedMessageDoesNotOutliveItsTtl) {
+  Configure("CREATE", R"(,"allow_msg_ttl":true)");
+  Fill(600, Header("Nats-TTL: 1h"));
+  for (const std::string& path : disk_.Files()) {
+    if (path.starts_with("streams/") && path.ends_with(".log")) disk_.Flip(path);
+  }
+  world_.Pass(3600 * kSecondNs);
+  Wait();
+  Wait();
+  EXPECT_EQ(log().state().messages, 0U);
+}
+
+TEST_F(ColdBlocks, RemovalsAllOverTheLogDoNotEachLoadABlock) {
+  Configure("CREATE", R"(,"allow_msg_ttl":true)");
+  Fill(3000);
+  for (int at = 0; at < 900; ++at)
+    Api("STREAM.MSG.DELETE.S",
+        R"({"no_erase":true,"seq":)" + std::to_string(1 + at * 101 % 3000) + "}");
+  const uint64_t loads = log().pager().loads();
+  EXPECT_LT(loads, 150U);
+  Wait();
+  Wait();
+  (void)log().SubjectOf(log().Next({}, 1500));
+  EXPECT_EQ(log().pager().loads(), loads + 1) << "quiet blocks are paged out again";
+}
+
+TEST_F(ColdBlocks, ARollupThatCouldNotFinishIsRefused) {
+  Configure("CREATE", R"(,"allow_rollup_hdrs":true)");
+  Fill();
+  Refuse(250);
+  for (const std::string kind : {"sub", "all"})
+    EXPECT_PRED2(Says, world_.Ask("s.1", "", Header("Nats-Rollup: " + kind)), "simulated fault");
+  EXPECT_EQ(log().state().messages, 600U);
+  Heal();
+  world_.Ask("s.1", "", Header("Nats-Rollup: sub"));
+  EXPECT_EQ(log().state().messages, 301U);
+}
+
+TEST_F(ColdBlocks, AScheduledRollupEndsWhenTheDiskIsBack) {
+  Configure("CREATE", R"(,"allow_msg_schedules":true)");
+  Fill();
+  Refuse(250);
+  world_.Ask("s.clock", "",
+             Header("Nats-Schedule: @at 2000-01-01T00:00:00Z\r\nNats-Schedule-Target: "
+                    "s.1\r\nNats-Schedule-Rollup: sub"));
+  world_.Pass(kSecondNs);
   world_.Ask("s.1", "later");
   EXPECT_TRUE(log().Has(251));
   Heal();

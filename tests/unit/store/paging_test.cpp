@@ -158,6 +158,19 @@ class Paging : public testing::TestWithParam<Encoding> {
   }
 };
 
+TEST(DiscardedSubjects, AreFreedInPiecesWhileTheLogGoesOn) {
+  const auto discarded = std::make_shared<SubjectPool::Discarded>();
+  MessageLog log;
+  log.set_discarded(discarded);
+  for (int at = 0; at < 200'000; ++at) log.Append(std::to_string(at / 2), "", "", 1);
+  log.RemoveBelow(UINT64_MAX);
+  const uint64_t later = log.Append("7", "", "", 1);
+  int pieces = 1;
+  while (discarded->FreeSome()) ++pieces;
+  EXPECT_GT(pieces, 3);
+  EXPECT_EQ(log.LastOfEach({}), std::vector{later});
+}
+
 // Indexes go missing, get damaged, or are replaced by earlier ones.
 void SpoilIndexes(SimulatedDisk& disk, std::map<std::string, std::string>& earlier,
                   base::Random& random) {

@@ -174,6 +174,7 @@ int64_t ClusterWorld::Server::Now() {
 bool ClusterWorld::Server::SendFrame(uint64_t server, unsigned shard, std::string_view frame) {
   const auto to = std::ranges::find(world_.servers, server, &Server::id);
   if (is_dying_ || to == world_.servers.end() || !to->is_up()) return false;
+  world_.frame_bytes += frame.size();
   const Route route = world_.routes_[index_][to->index_];
   if (route != Route::kUp) return route == Route::kSilent;
   if (world_.random.Below(100) < world_.lost_frames_in_100) return true;

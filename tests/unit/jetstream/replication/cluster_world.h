@@ -214,6 +214,7 @@ class ClusterWorld {
 
   base::Random random;
   std::deque<Server> servers;
+  uint64_t frame_bytes = 0;  // that all servers have sent
   uint32_t lost_frames_in_100 = 0;
   /// A server learns of subscriptions and fences after this time its index.
   uint64_t interest_delay_ms = 0;

@@ -64,5 +64,80 @@ TEST_F(ColdReplicas, ALeaderThatHasLostABlockPurgesNothingByGuess) {
   EXPECT_THAT(world_.log, testing::HasSubstr("is repaired"));
 }
 
+TEST_F(Scenario, ANewLeaderKnowsTheTtlsWithoutReadingOldBlocks) {
+  Create(R"("num_replicas":3,"allow_msg_ttl":true)");
+  for (int i = 0; i < 1000; ++i)
+    world_.Ask("s.a", std::string(200, 'x'),
+               std::string("NATS/1.0\r\nNats-TTL: ") + (i % 5 == 0 ? "70" : "200") + "\r\n\r\n");
+  world_.Pass(130'000);
+  Server& next = Follower();
+  const uint64_t read = next.disk->read();
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+             R"({"placement":{"preferred":")" + next.name + "\"}}");
+  ASSERT_TRUE(world_.Await([&] { return world_.LeaderOf("S") == &next; }));
+  EXPECT_EQ(Messages(), 800U);
+  EXPECT_LT(next.disk->read() - read, 30'000U);
+  world_.Pass(71'000);
+  EXPECT_EQ(Messages(), 0U);
+  EXPECT_TRUE(BecomeEqual());
+}
+
+TEST_F(Scenario, AStepDownCountsNoBacklogAgain) {
+  Create();
+  for (int i = 0; i < 500; ++i) Publish("x", "s." + std::to_string(i));
+  world_.Ask(
+      "$JS.API.CONSUMER.CREATE.S.c",
+      R"({"stream_name":"S","config":{"durable_name":"c","ack_policy":"explicit","filter_subject":"*.*"}})");
+  world_.Ask("$JS.API.CONSUMER.MSG.NEXT.S.c", "3");
+  Server& next = Follower();
+  const store::MessageLog& log = *next.Find("S")->store().log();
+  const uint64_t steps = log.search_steps();
+  world_.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+             R"({"placement":{"preferred":")" + next.name + "\"}}");
+  ASSERT_TRUE(world_.Await([&] { return world_.LeaderOf("S") == &next; }));
+  EXPECT_EQ(world_.Ask("$JS.API.CONSUMER.INFO.S.c").Number("num_pending"), 497U);
+  EXPECT_LT(log.search_steps() - steps, 50U);
+}
+
+TEST_F(Scenario, ALeaderRefusesWhatAFollowerHasNoMemoryFor) {
+  Create(R"("num_replicas":3,"storage":"memory")");
+  Server& follower = Follower();
+  follower.memory.SetLimit(100);
+  const auto takes_one_at = [&](uint64_t used) {
+    follower.memory.Judge(used);
+    world_.Pass(150);
+    return !world_.Ask("s.a", "x").Has("near its memory limit");
+  };
+  EXPECT_FALSE(takes_one_at(90));
+  EXPECT_TRUE(takes_one_at(50));
+  EXPECT_FALSE(takes_one_at(90));
+  follower.Kill(true);
+  EXPECT_TRUE(takes_one_at(90));
+  EXPECT_EQ(Messages(), 2U);
+}
+
+TEST_F(Scenario, ADurableOfAMemoryStreamCostsTheSameAmongMany) {
+  Create(R"("num_replicas":3,"storage":"memory")");
+  const auto put = [&](int number, const std::string& text) {
+    const std::string name = "c" + std::to_string(number);
+    world_.Ask("$JS.API.CONSUMER.CREATE.S." + name,
+               R"({"stream_name":"S","config":{"durable_name":")" + name + R"(","description":")" +
+                   text + "\"}}");
+  };
+  for (int number = 0; number < 300; ++number) put(number, "first");
+  world_.Pass(1000);
+  const uint64_t before = world_.frame_bytes;
+  put(1000, "added");
+  put(7, "changed");
+  world_.Ask("$JS.API.CONSUMER.DELETE.S.c99");
+  world_.Pass(500);
+  EXPECT_LT(world_.frame_bytes - before, 20'000U);
+  for (Server& server : world_.servers) server.Kill(false);
+  ASSERT_TRUE(world_.StartAll() && BecomeEqual());
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.INFO.S").Number("consumer_count"), 300U);
+  EXPECT_TRUE(world_.Ask("$JS.API.CONSUMER.INFO.S.c1000").Has("added"));
+  EXPECT_TRUE(world_.Ask("$JS.API.CONSUMER.INFO.S.c7").Has("changed"));
+}
+
 }  // namespace
 }  // namespace martlet::jetstream
