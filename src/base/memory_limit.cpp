@@ -1,18 +1,23 @@
 #include "base/memory_limit.h"
 
 #include <algorithm>
+#include <atomic>
 #include <fstream>
 #include <sys/resource.h>
 #include <unistd.h>
+#include <utility>
+
+#include "base/process_usage.h"
 
 namespace martlet::base {
 
 uint64_t MemoryLimit(const ControlGroupFiles& files) {
   uint64_t least = static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                    static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  rlimit address_space{};
-  if (::getrlimit(RLIMIT_AS, &address_space) == 0 && address_space.rlim_cur != RLIM_INFINITY) {
-    least = std::min<uint64_t>(least, address_space.rlim_cur);
+  for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) == 0 && limit.rlim_cur > 0)
+      least = std::min<uint64_t>(least, limit.rlim_cur);
   }
   VisitControlGroups("memory", files, [&](const std::string& folder, bool version_2) {
     const auto apply = [&](const char* name) {
@@ -25,6 +30,25 @@ uint64_t MemoryLimit(const ControlGroupFiles& files) {
     if (version_2) apply("/memory.high");
   });
   return least;
+}
+
+uint64_t UsedMemory(uint64_t limit_bytes) {
+  // The allocator maps so much at once.
+  constexpr uint64_t kStepBytes = uint64_t{64} << 20;
+  // What was resident once can be used again, although it stays mapped.
+  static std::atomic<uint64_t> most_resident;
+  const MemorySizes sizes = MeasureMemory();
+  const uint64_t reusable = most_resident = std::max(most_resident.load(), sizes.resident);
+  uint64_t room = limit_bytes;
+  for (const auto& [resource, mapped] :
+       {std::pair(RLIMIT_AS, sizes.mapped), {RLIMIT_DATA, sizes.data}}) {
+    rlimit limit{};
+    if (::getrlimit(resource, &limit) != 0 || limit.rlim_cur == 0) continue;
+    const uint64_t taken = mapped - std::min(mapped, reusable) + kStepBytes;
+    room = std::min(room, std::max<uint64_t>(limit.rlim_cur, taken + kStepBytes) - taken);
+  }
+  return static_cast<uint64_t>(static_cast<double>(limit_bytes) / static_cast<double>(room) *
+                               static_cast<double>(sizes.resident));
 }
 
 }  // namespace martlet::base

@@ -42,7 +42,7 @@ void EndWithReason(std::string_view reason) {
 
 void EndWithoutMemory() {
   HaltIfGuest("out of memory");
-  EndWithReason("out of memory: see ulimit -v, and the memory limit of the container");
+  EndWithReason("out of memory: see ulimit -v and -d, and the memory limit of the container");
 }
 
 namespace {

@@ -6,14 +6,18 @@
 
 namespace martlet::base {
 
-uint64_t ResidentBytes() {
+uint64_t ResidentBytes() { return MeasureMemory().resident; }
+
+MemorySizes MeasureMemory() {
   FILE* const file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
+  if (file == nullptr) return {};
   unsigned long long total = 0;
   unsigned long long resident = 0;
-  const int fields = std::fscanf(file, "%llu %llu", &total, &resident);
+  unsigned long long data = 0;
+  const int fields = std::fscanf(file, "%llu %llu %*u %*u %*u %llu", &total, &resident, &data);
   std::fclose(file);
-  return fields == 2 ? resident * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)) : 0;
+  const auto page = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  return fields >= 2 ? MemorySizes{total * page, resident * page, data * page} : MemorySizes();
 }
 
 double CpuShare::Percent(uint64_t now_ns, uint64_t cpu_ns) {

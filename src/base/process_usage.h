@@ -8,6 +8,14 @@ namespace martlet::base {
 /// Resident memory of this process in bytes; 0 if /proc does not provide it.
 uint64_t ResidentBytes();
 
+/// Bytes; 0 if they are unknown.
+struct MemorySizes {
+  uint64_t mapped = 0;
+  uint64_t resident = 0;
+  uint64_t data = 0;  // private and writable
+};
+MemorySizes MeasureMemory();
+
 /// Recent CPU usage of the process, in percent of one CPU.
 ///
 /// `now_ns` is the monotonic clock, `cpu_ns` the CPU time that the process has used so far.

@@ -3,13 +3,14 @@
 #include <optional>
 
 #include "base/cpus.h"
+#include "base/memory_limit.h"
 #include "base/process_usage.h"
 
 namespace martlet::shard {
 
 void ResourceWatch::WatchMemory(base::MemoryGuard& memory, uint64_t now_ms) {
   if (!memory.IsDue(now_ms)) return;
-  const uint64_t used_bytes = base::ResidentBytes();
+  const uint64_t used_bytes = base::UsedMemory(memory.limit_bytes());
   const auto mib = [](uint64_t bytes) { return static_cast<unsigned long long>(bytes >> 20); };
   switch (memory.Judge(used_bytes)) {
     case base::MemoryGuard::Change::kNone:
