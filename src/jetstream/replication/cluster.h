@@ -50,6 +50,8 @@ class Cluster {
   uint64_t wanted_tick_ms() const { return pace_.wanted_ms(); }
   /// The longest that this server or a connected one wants.
   uint64_t TickMs() const;
+  /// None pass while the streams load.
+  uint64_t ticks() const { return ticks_; }
   /// Of groups with other voters, since the start.
   uint64_t elections_won() const { return meta_elections_won_ + replicas_.elections_won(); }
   unsigned ShardOf(const StreamKey& key) const {

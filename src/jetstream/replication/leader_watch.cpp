@@ -44,7 +44,8 @@ void LeaderWatch::OnLeadershipBegun() {
 
 void LeaderWatch::Check() {
   constexpr uint64_t kCampaignEveryMs = 10;
-  constexpr uint64_t kQuorumLostMs = 5000;
+  // Several elections, which take longer on a busy host.
+  constexpr uint64_t kQuorumLostTicks = 50;
   if (replica_.group().leader() != 0 && !replica_.group().is_leader()) {
     told_quorum_lost_ = false;
     campaigns_until_ = 0;
@@ -59,8 +60,8 @@ void LeaderWatch::Check() {
     // Asking for votes again would void those that are being written.
     if (replica_.group().term() <= 1) replica_.group().Campaign();
     replica_.FollowAt(replica_.now() + kCampaignEveryMs);
-  } else if (replica_.now() < leaderless_since_ + kQuorumLostMs) {
-    replica_.FollowAt(leaderless_since_ + kQuorumLostMs);
+  } else if (const uint64_t ticks = cluster_.ticks() - leaderless_tick_; ticks < kQuorumLostTicks) {
+    replica_.FollowAt(replica_.now() + (kQuorumLostTicks - ticks) * raft::Node::kTickMs);
   } else if (!std::exchange(told_quorum_lost_, true) && replica_.group().applied().index > 0) {
     strand_.host.Report(
         base::LogLevel::kWarning,
@@ -94,6 +95,7 @@ void LeaderWatch::OnGroupOpened() {
   known_leader_ = current_leader_ = 0;
   blocked_since_ = kNotDue;
   leaderless_since_ = replica_.now();
+  leaderless_tick_ = cluster_.ticks();
   // A new group need not wait for an election timeout.
   const auto assignment = cluster_.state().Find(replica_.key());
   const bool is_first = assignment != nullptr && !assignment->peers.empty() &&
@@ -109,6 +111,7 @@ bool LeaderWatch::OnGroupChanged() {
   blocked_since_ = is_blocked ? std::min(blocked_since_, replica_.now()) : kNotDue;
   if (std::exchange(known_leader_, group.leader()) == group.leader()) return false;
   leaderless_since_ = replica_.now();
+  leaderless_tick_ = cluster_.ticks();
   // In its second term a group has had no other leader.
   if (group.is_leader() && replica_.has_other_voters() && group.term() > 2) {
     fence_ = strand_.host.FenceRoutes();

@@ -36,6 +36,7 @@ class LeaderWatch : private ReplicaPart {
 
   raft::MemberId known_leader_ = 0;
   uint64_t leaderless_since_ = 0;
+  uint64_t leaderless_tick_ = 0;
   uint64_t blocked_since_ = kNotDue;  // an entry is committed, and may not be applied yet
   uint64_t campaigns_until_ = 0;
   uint64_t fence_ = 0;  // of its last election

@@ -660,6 +660,24 @@ TEST_F(Scenario, ReplicaReadsGoOnThroughASlowStepDown) {
   }
 }
 
+TEST_F(Scenario, ASlowElectionIsNoLossOfQuorum) {
+  Create();
+  const auto stall = [&] {
+    for (Server& server : world_.servers) server.PauseUntil(world_.now() + 1500);
+    world_.Pass(1550);
+  };
+  for (Server& server : world_.servers) server.Kill(true);
+  for (Server& server : world_.servers) server.Start();
+  world_.Pass(500);
+  for (int round = 0; round < 6; ++round) stall();
+  Server& last = Leader();
+  EXPECT_EQ(world_.log.find("NO quorum"), std::string::npos);
+  for (Server& server : world_.servers) {
+    if (&server != &last) server.Kill(true);
+  }
+  EXPECT_TRUE(world_.Await([&] { return world_.log.find("NO quorum") != std::string::npos; }));
+}
+
 TEST_F(Scenario, AMirrorDoesNotWaitForItsRetryAfterAStepDown) {
   Create();
   ASSERT_TRUE(world_.Ask("$JS.API.STREAM.CREATE.M", R"({"name":"M","mirror":{"name":"S"}})")
