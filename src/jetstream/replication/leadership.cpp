@@ -111,7 +111,8 @@ void Leadership::FollowConfig() {
   constexpr uint64_t kCheckPeersMs = 100;
   Stream& stream = *strand_.stream;
   stream.OfferDirectGet();
-  strand_.peer_memory_level = cluster_.servers().MemoryLevelOf(replica_.group().applied().members);
+  strand_.peer_memory_level =
+      cluster_.servers().MemoryLevelOf(replica_.group().id(), replica_.group().applied().members);
   if (replica_.now() >= checks_peers_at_) {
     checks_peers_at_ = replica_.now() + kCheckPeersMs;
     if (const bool may = MayRecordPulls(); std::exchange(strand_.records_pulls, may) != may) {

@@ -141,7 +141,7 @@ void MetaGroup::Work() {
   if (may_save) ContinueCopy();
   const uint64_t unsaved =
       group_->applied().index - std::min(saved_index_, group_->applied().index);
-  if (may_save && (group_->wants_checkpoint() ||
+  if (may_save && (group_->wants_checkpoint() || engine_.timers.now() >= saves_by_ ||
                    unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
     Save();
   }
@@ -203,6 +203,7 @@ bool MetaGroup::Save() {
     save_took_ns_ = saved_at_ns_ - began_ns;
   }
   unsaved_bytes_ = 0;
+  saves_by_ = UINT64_MAX;
   saved_index_ = member.index;
   group_->Checkpointed(member.position());
   return true;
@@ -230,6 +231,9 @@ void MetaGroup::ApplyCommitted() {
     if (is_malformed_) {
       cluster_.syncs().ReportOnce({}, "JetStream cannot read an entry of the meta group");
     } else {
+      // After a kill, 0.2.0 would find these only in a checkpoint.
+      if (constexpr uint64_t kSaveMs = 5000; !change.durables.empty())
+        saves_by_ = std::min(saves_by_, engine_.timers.now() + kSaveMs);
       cluster_.shared_meta().Apply(std::move(change));
     }
   }

@@ -57,6 +57,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
 
 StreamRecord ReplicaStore::Record() const {
   StreamRecord record = {context_.account_name, created_ns_, config_, head_};
+  record.replica->consumers.reserve(consumers_.size());
   for (const auto& [name, consumer] : consumers_) {
     record.replica->consumers.push_back(consumer.Record());
   }

@@ -151,11 +151,11 @@ bool ServerRoster::AllTakeDurableChanges() const {
   });
 }
 
-base::MemoryLevel ServerRoster::MemoryLevelOf(const raft::Members& members) const {
+base::MemoryLevel ServerRoster::MemoryLevelOf(GroupId group, const raft::Members& members) const {
   base::MemoryLevel level = base::MemoryLevel::kEnough;
   for (const ServerId id : short_of_memory_) {
     const note::Status* const status = StatusOf(id);
-    if (status != nullptr && IsOnline(id) &&
+    if (status != nullptr && CanLead(id, group) &&
         std::ranges::count(members.voters, id, raft::ServerOf) > 0)
       level = std::max(level, status->memory_level);
   }

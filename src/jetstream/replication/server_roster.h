@@ -45,8 +45,8 @@ class ServerRoster {
   }
   /// Whether all members are online to stay, and understand a DurableChange.
   bool AllTakeDurableChanges() const;
-  /// The highest among those of the other servers with these members, as far as they are short.
-  base::MemoryLevel MemoryLevelOf(const raft::Members& members) const;
+  /// The highest among the other voters that are short, and could lead.
+  base::MemoryLevel MemoryLevelOf(GroupId group, const raft::Members& members) const;
   /// The others that have said that they hand over, and still have a route.
   std::vector<ServerId> Leaving() const;
   /// Whether one of those has gone silent, as in an upgrade.
