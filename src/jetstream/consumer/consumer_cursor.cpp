@@ -141,7 +141,13 @@ void ConsumerCursor::Recount(const store::CountRequest* known) {
   ahead_.clear();
   const store::ReadCheck reads(log_);
   repairs_ = log_.pager().repairs();
-  std::erase_if(selected_, [&](uint64_t sequence) { return !MayWant(sequence); });
+  // MayWant() pages in the block of each message, which the subjects spare most of them.
+  const bool may_page = has_selected() && !filter_.all() && log_.pager().is_enabled();
+  const std::vector<uint64_t> wanted =
+      may_page ? log_.LastOfEach(filter_, resume_ - 1) : std::vector<uint64_t>();
+  std::erase_if(selected_, [&](uint64_t sequence) {
+    return !std::ranges::binary_search(wanted, sequence) && !MayWant(sequence);
+  });
   if (selected_.empty()) next_ = std::max(next_, resume_);
   const uint64_t from = selected_.empty() ? next_ : resume_;
   const bool is_known = known != nullptr && known->from == from;

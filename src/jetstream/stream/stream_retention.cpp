@@ -165,6 +165,17 @@ void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from, u
   stream_.jobs().Start(std::make_unique<SweepJob>(*this, std::move(filter), from, last));
 }
 
+uint64_t StreamRetention::AllStayFrom() const {
+  uint64_t of_unfiltered = UINT64_MAX;
+  uint64_t of_foremost = 1;
+  for (const auto& [name, consumer] : consumers_) {
+    of_foremost = std::max(of_foremost, consumer->needs_all_from());
+    if (consumer->filter().all())
+      of_unfiltered = std::min(of_unfiltered, consumer->needs_all_from());
+  }
+  return config_.retention == Retention::kInterest ? of_unfiltered : of_foremost;
+}
+
 // What no consumer has reached stays, so the subjects tell which parts of a backlog to look at.
 void StreamRetention::CatchUp() {
   constexpr uint64_t kMessagesForSubject = 64;
@@ -175,7 +186,7 @@ void StreamRetention::CatchUp() {
   if (config_.retention == Retention::kLimits) return;
   if (log_.subjects().size() >
       std::min<uint64_t>(log_.state().messages / kMessagesForSubject, kSliceSteps))
-    return DropUnneeded({}, 1);
+    return DropUnneeded({}, 1, AllStayFrom() - 1);
   std::vector<std::pair<uint64_t, uint64_t>> ranges;
   log_.subjects().ForEachMatching({}, [&](const store::Subject& subject) {
     const uint64_t end = consumers_.AllNeededFrom(subject.text());

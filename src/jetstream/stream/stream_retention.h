@@ -45,6 +45,8 @@ class StreamRetention {
   bool RemoveExcessOf(std::string_view subject);
   bool RemoveExcess();
   bool Remove(uint64_t sequence);
+  /// No message from this sequence on can be unneeded, whatever its subject.
+  uint64_t AllStayFrom() const;
   void OnReadError();
 
   Stream& stream_;

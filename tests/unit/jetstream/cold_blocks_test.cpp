@@ -99,6 +99,26 @@ TEST_F(ColdBlocks, AStartPagesInOnlyWhereConsumersStand) {
   }
 }
 
+TEST_F(ColdBlocks, AStartPagesInLittleForManySubjects) {
+  for (const auto& [stream, consumer] :
+       {std::pair(R"(,"retention":"workqueue")", ""),
+        {R"(,"retention":"interest")", ""},
+        {"", R"(,"filter_subject":"s.*","deliver_policy":"last_per_subject")"}}) {
+    SCOPED_TRACE(stream);
+    const bool selects = *stream == 0;
+    Configure("CREATE", stream);
+    if (!selects) AddConsumer(consumer);
+    for (int at = 0; at < 6000; ++at) world_.Publish("s." + std::to_string(at / 30), "x");
+    Wait();
+    AddConsumer(consumer);
+    Restart();
+    EXPECT_LE(log().pager().loads(), 1U);
+    EXPECT_PRED2(Says, Api("CONSUMER.INFO.S.c"),
+                 selects ? R"("num_pending":200)" : R"("num_pending":6000)");
+    Api("STREAM.DELETE.S");
+  }
+}
+
 TEST_F(ColdBlocks, RequestsFailInsteadOfFindingNothing) {
   Configure("CREATE", "");
   Fill();
