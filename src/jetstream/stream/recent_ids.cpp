@@ -30,7 +30,8 @@ IdChunkHead HeadOfIds(std::string_view chunk) {
 }
 
 // Moves `offset` to the next one. False: the chunk has ended, or is malformed.
-[[gnu::flatten]] bool ReadRecentId(std::string_view chunk, size_t& offset, RecentIds::Id& id) {
+[[gnu::always_inline]] inline bool ReadRecentId(std::string_view chunk, size_t& offset,
+                                                RecentIds::Id& id) {
   std::string_view rest = chunk.substr(offset);
   uint64_t sequence = 0;
   uint64_t time_ns = 0;
@@ -38,6 +39,7 @@ IdChunkHead HeadOfIds(std::string_view chunk) {
   if (offset >= kIdChunkBytes || !base::TakeUvarint(rest, sequence) ||
       !base::TakeUvarint(rest, time_ns) || !base::TakeUvarint(rest, bytes) || bytes > rest.size())
     return false;
+  if (constexpr size_t kAhead = 1024; rest.size() > kAhead) __builtin_prefetch(&rest[kAhead]);
   const IdChunkHead head = HeadOfIds(chunk);
   id = {rest.substr(0, bytes), head.sequence + sequence,
         static_cast<int64_t>(head.time_ns + time_ns)};
@@ -162,7 +164,7 @@ void RecentIds::AddOlder(RecentIds& older) {
 
 bool RecentIds::is_indexed() const { return ids_ == nullptr || ids_->unindexed == 0; }
 
-void RecentIds::Index(size_t limit) {
+[[gnu::flatten]] void RecentIds::Index(size_t limit) {
   if (is_indexed()) return;
   Ids& ids = *ids_;
   ids.SplitIfLarge();
@@ -258,14 +260,14 @@ std::vector<std::string> RecentIds::TakeChunks() {
   return {std::make_move_iterator(ids->chunks.begin()), std::make_move_iterator(ids->chunks.end())};
 }
 
-bool RecentIds::IsChunk(std::string_view chunk) {
+[[gnu::flatten]] bool RecentIds::IsChunk(std::string_view chunk) {
   size_t offset = sizeof(IdChunkHead);
   if (chunk.size() <= offset) return false;
   for (Id id; ReadRecentId(chunk, offset, id);) continue;
   return offset == chunk.size();
 }
 
-void RecentIds::AddChunks(std::vector<std::string> chunks) {
+[[gnu::flatten]] void RecentIds::AddChunks(std::vector<std::string> chunks) {
   for (std::string& chunk : chunks) {
     if (ids_ == nullptr) ids_ = std::make_unique<Ids>();
     Id id;
