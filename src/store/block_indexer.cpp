@@ -67,6 +67,9 @@ void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
     if (!index_.Read(block.first + summary.entries.back().sequence, last)) return;
     summary.last_time_ns = last.time_ns;
   }
+  // Commits do not sync every removal, and a crash must not leave less than a summary covers.
+  if (block.has_marks && !files_.SyncOne(block.first)) return;
+  block.has_marks &= !block.unwritten().empty();
   std::string text = summary.Write(files_.seed());
   block.summary_checksum = BlockSummary::ChecksumOf(text);
   files_.SaveSummary(block.first, std::move(text));

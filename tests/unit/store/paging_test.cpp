@@ -218,7 +218,9 @@ TEST_P(Paging, AnswersLikeALogWithAllEntries) {
 }
 
 TEST_P(Paging, AfterACrashAStartFromTheIndexesEqualsAFullRead) {
-  for (const uint64_t seed : TestSeeds(Rounds(12U))) {
+  std::vector<uint64_t> seeds = TestSeeds(Rounds(12U));
+  seeds.push_back(137971000);  // a block fills, and its last removal is not synced
+  for (const uint64_t seed : seeds) {
     SCOPED_TRACE(seed);
     base::Random random(seed);
     SimulatedDisk disk(seed);
