@@ -203,6 +203,14 @@ bool Cluster::has_handed_over() const {
   if (replicas_.has_transfers()) return false;
   if (!meta_) return !replicas_.leads_any();
   const raft::Group& meta = meta_->group.group();
+  // It may be the successor that is being elected. Without it the others would wait for a timeout.
+  const auto takes_part = [&](MemberId voter) {
+    return voter == meta.self() || servers_.CanLead(raft::ServerOf(voter), 0);
+  };
+  const std::vector<MemberId>& voters = meta.applied().members.voters;
+  if (meta.leader() == 0 && meta.term() == meta.applied().term + 1 && voters.size() > 1 &&
+      std::ranges::all_of(voters, takes_part))
+    return false;
   return !replicas_.leads_any() && (!meta.is_leader() || meta.applied().members.voters.size() <= 1);
 }
 

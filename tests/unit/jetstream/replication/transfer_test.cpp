@@ -287,6 +287,11 @@ TEST(Transfer, NoClientNoticesASecondAttemptOfTheMetaLeader) {
   EXPECT_EQ(ChangeLeaderOften(cluster, 0), "");
 }
 
+TEST(Transfer, NoClientNoticesThatTheNextMetaLeaderStopsInItsElection) {
+  Maintenance cluster(196002497);
+  EXPECT_EQ(ChangeLeaderOften(cluster, 0), "");
+}
+
 TEST(Transfer, PausesAStreamForAFewRoundTrips) {
   Maintenance cluster(1);
   std::set<const ClusterWorld::Server*> leaders;
