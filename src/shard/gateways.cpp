@@ -121,7 +121,10 @@ void Gateways::OnSettings(const GatewayOptions& before) {
 void Gateways::CloseAll() {
   for (const auto& [id, connection] : links_)
     connection->link().Close(proto::CloseReason::kServerShutdown);
-  if (context_ != nullptr) context_->replies.Close();
+  if (context_ != nullptr) {
+    context_->replies.Close();
+    context_->early_reads.Close();
+  }
 }
 
 // An upgrade -------------------------------------------------------------------------------------

@@ -8,9 +8,6 @@ from region_streams import Visitor, only_in, start
 from superclusters import Stage
 from test_stream_clients import SEEN, UNABLE
 
-AT_NATS_SERVERS = pytest.mark.known_failure("a pull overtakes the interest of a nats-server's new consumer",
-                                            match="fetch failed: nats: no responders")
-
 
 @pytest.fixture
 def stage(request):
@@ -21,10 +18,10 @@ def stage(request):
 @pytest.mark.parametrize("name", ["cli", "go"])
 @pytest.mark.parametrize(("mix", "regions", "domain"), [
     ("MM-MM", ("east", "west"), ["west"]),
-    pytest.param("MM-NN", ("east", "west"), ["west"], marks=AT_NATS_SERVERS),
+    ("MM-NN", ("east", "west"), ["west"]),
     ("NN-MM", ("east", "west"), ["west"]),
     ("MM-M", ("west",), []),
-    pytest.param("MM-NN", ("west",), [], marks=AT_NATS_SERVERS),
+    ("MM-NN", ("west",), []),
 ], ids=str)
 def test_clients_use_another_region(stage, built_client, name, mix, regions, domain):
     argv = built_client(name).streams_argv()

@@ -10,6 +10,7 @@
 #include "delivery/delivery.h"
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
+#include "session/gateway/gateway_context.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/system/barriers.h"
 #include "session/system/latency_sampling.h"
@@ -155,6 +156,9 @@ void ClientPublisher::Deliver(const Message& message, const subject::MatchResult
   if (context_.mqtt != nullptr && message.header_bytes > 0) [[unlikely]]
     context_.mqtt->OnNatsPublish(message, client_);
   if (is_taken) return;
+  if (!message.reply.empty() && context_.gateway != nullptr &&
+      context_.gateway->early_reads.Hold(message, client_.id()))
+    return;
   context_.stats.unwanted.Add(message.count);
   if (!message.reply.empty()) context_.delivery->AnswerNoResponders(message, client_);
 }

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "delivery/link_directory.h"
 #include "delivery/young_interest.h"
+#include "session/gateway/early_reads.h"
 #include "session/gateway/gateway_board.h"
 #include "session/gateway/reply_router.h"
 
@@ -60,11 +61,15 @@ struct SharedGateways {
 /// Plain data of one shard.
 struct GatewayContext {
   GatewayContext(ShardContext& context, SharedGateways& of_all)
-      : shared(of_all), board(context, of_all.listeners), replies(context, of_all.directory) {}
+      : shared(of_all),
+        board(context, of_all.listeners),
+        replies(context, of_all.directory),
+        early_reads(context, of_all.directory) {}
 
   SharedGateways& shared;
   GatewayBoard board;
   ReplyRouter replies;
+  EarlyReads early_reads;
   std::vector<GatewaySession*> links;  // the registered ones
 };
 

@@ -16,8 +16,6 @@
 namespace martlet::session {
 namespace {
 
-constexpr uint64_t kMatchAgainMs = 5;
-
 // Whether that cluster has announced this very filter.
 bool HasAnnounced(const std::string& cluster, subject::AccountId account, const std::string& filter,
                   ShardContext& context) {
@@ -166,7 +164,8 @@ void GatewaySession::PublishAdmitted(proto::RouteOp op, subject::AccountId accou
         (unmatched_.Has(op.subject) ||
          context().cache.MatchAgain(account, message.subject, memo).empty()) &&
         unmatched_.Add(account, op, context().now_ns)) {
-      if (!unmatched_timer_.armed()) context().timers.Arm(unmatched_timer_, kMatchAgainMs);
+      if (!unmatched_timer_.armed())
+        context().timers.Arm(unmatched_timer_, UnmatchedMessages::kMatchAgainMs);
       return;
     }
   }
@@ -190,10 +189,10 @@ void GatewaySession::OnUnmatchedTimer() {
       [&](subject::AccountId account, std::string_view subject) {
         return !Unqualify(subject) || !context().cache.Match(account, plain_subject_).empty();
       },
-      [&](subject::AccountId account, const proto::RouteOp& op) {
+      [&](subject::AccountId account, const proto::RouteOp& op, uint64_t /*sender*/) {
         PublishAdmitted(op, account, nullptr, false);
       });
-  if (!unmatched_.empty()) context().timers.Arm(unmatched_timer_, kMatchAgainMs);
+  if (!unmatched_.empty()) context().timers.Arm(unmatched_timer_, UnmatchedMessages::kMatchAgainMs);
 }
 
 // The caller's server could not know that, for instance, the consumer of a pull is gone.

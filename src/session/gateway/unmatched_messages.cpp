@@ -8,10 +8,12 @@ bool UnmatchedMessages::Has(std::string_view subject) const {
   return !empty() && subjects_.contains(absl::string_view(subject.data(), subject.size()));
 }
 
-bool UnmatchedMessages::Add(subject::AccountId account, const proto::RouteOp& op, uint64_t now_ns) {
-  if (waiting_.size() == kCountMax || bytes_ + op.argument.size() + op.payload.size() > kBytesMax)
-    return false;
+bool UnmatchedMessages::Add(subject::AccountId account, const proto::RouteOp& op, uint64_t now_ns,
+                            uint64_t sender) {
+  const size_t bytes = op.subject.size() + op.reply.size() + op.queues.size() + op.payload.size();
+  if (waiting_.size() == kCountMax || bytes_ + bytes > kBytesMax) return false;
   Keep({.account = account,
+        .sender = sender,
         .end_ns = now_ns + kWaitNs,
         .header_bytes = op.header_bytes,
         .subject = std::string(op.subject),
@@ -39,7 +41,7 @@ void UnmatchedMessages::Release(uint64_t now_ns, IsWanted is_wanted, Publish pub
     op.header_size_text = one.header_size;
     op.size_text = one.size;
     op.payload = {one.line.data(), one.line.size() - 2};
-    publish(one.account, op);
+    publish(one.account, op, one.sender);
   }
 }
 

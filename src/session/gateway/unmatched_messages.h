@@ -1,4 +1,4 @@
-// Messages for this cluster's JetStream that have come before the interest in them. Pure.
+// Messages for JetStream that have come before the interest in them. Pure.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace martlet::session {
 /// The answer to the creation of a consumer leaves by its own server's gateway, while its interest
 /// takes a route to the server at which requests enter. So the first pull can be there first.
 ///
-/// Ownership:  an inbound gateway. What waits ends with the link or an upgrade, unanswered.
+/// Ownership:  an inbound gateway, or EarlyReads. What waits ends with that, unanswered.
 /// Invariants: messages on one subject leave in the order in which they came.
 /// Bound:      kCountMax messages and kBytesMax, each for kWaitNs.
 class UnmatchedMessages {
@@ -26,21 +26,25 @@ class UnmatchedMessages {
   static constexpr size_t kCountMax = 256;
   static constexpr size_t kBytesMax = size_t{2} << 20;
   static constexpr uint64_t kWaitNs = 500'000'000;
+  static constexpr uint64_t kMatchAgainMs = 5;
 
   using IsWanted = absl::FunctionRef<bool(subject::AccountId, std::string_view)>;
-  using Publish = absl::FunctionRef<void(subject::AccountId, const proto::RouteOp&)>;
+  using Publish =
+      absl::FunctionRef<void(subject::AccountId, const proto::RouteOp&, uint64_t sender)>;
 
   bool empty() const { return waiting_.empty(); }
   /// Whether a message on this subject waits, in any account.
   bool Has(std::string_view subject) const;
   /// Copies the message. False: there is no room.
-  bool Add(subject::AccountId account, const proto::RouteOp& op, uint64_t now_ns);
+  bool Add(subject::AccountId account, const proto::RouteOp& op, uint64_t now_ns,
+           uint64_t sender = 0);
   /// Passes on those that are wanted now, and those that have waited long enough.
   void Release(uint64_t now_ns, IsWanted is_wanted, Publish publish);
 
  private:
   struct Waiting {
     subject::AccountId account;
+    uint64_t sender;
     uint64_t end_ns;
     uint32_t header_bytes;
     std::string subject, reply, queues, header_size, size;

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "base/random.h"
@@ -242,6 +243,37 @@ TEST_F(GatewayTest, ARequestHasNoRespondersAfterItsWaitOrWithoutRoom) {
   const std::string all = out.Take();
   EXPECT_TRUE(all.starts_with(one)) << all;
   EXPECT_EQ(all.size(), UnmatchedMessages::kCountMax * one.size());
+}
+
+TEST_F(GatewayTest, AReadFromAnotherClusterWaitsForItsInterest) {
+  Gateway& out = Outbound("B");
+  Client& client = world().Connect(1);
+  for (const std::string prefix : {"$JS.B.API.", "$JS.API."}) {
+    for (const std::string read : {"CONSUMER.MSG.NEXT.S.c", "DIRECT.GET.S"}) {
+      const std::string subject = prefix + read;
+      Feed(client, "PUB " + subject + " in 1\r\n1\r\n");
+      world().Advance(100);
+      Feed(out, "RS+ $G $JS.API." + read + "\r\n");
+      world().Advance(10);
+      EXPECT_THAT(out.Take(), testing::EndsWith(read + " in 1\r\n1\r\n"));
+      Feed(out, "RS- $G $JS.API." + read + "\r\n");
+    }
+  }
+}
+
+TEST_F(GatewayTest, OnlyAReadFromALinkedClusterHasNoRespondersLate) {
+  Outbound("B");
+  Client& client = world().Connect(1, R"("headers":true,"no_responders":true)");
+  Feed(client, "SUB in 1\r\n");
+  for (const std::string subject : {"$JS.C.API.DIRECT.GET.S", "$JS.B.API.$KV.b.k", "service"}) {
+    Feed(client, "PUB " + subject + " in 0\r\n\r\n");
+    EXPECT_THAT(client.Take(), testing::HasSubstr(" 503")) << subject;
+  }
+  Feed(client, "PUB $JS.B.API.DIRECT.GET.S in 0\r\n\r\n");
+  world().Advance(490);
+  EXPECT_EQ(client.Take(), "");
+  world().Advance(20);
+  EXPECT_THAT(client.Take(), testing::HasSubstr(" 503"));
 }
 
 TEST_F(GatewayTest, TheWrongDirectionClosesTheLink) {
