@@ -102,6 +102,12 @@ int64_t DiskRequests::SyncData(int fd) {
   return PerformSync(request, [&] { return FileIo::SyncData(fd); });
 }
 
+void DiskRequests::SyncTogether(std::span<store::FileSync> syncs) {
+  const uint64_t began_ns = loop_.Now();
+  FileIo::SyncTogether(syncs);
+  stats_.disk_syncs.Add(loop_.Now() - began_ns);
+}
+
 uint64_t DiskRequests::LongestWaitMs() {
   const auto* const oldest = static_cast<const Request*>(requests_.First());
   return oldest == nullptr ? 0 : timers_.now() - oldest->began_ms();

@@ -42,6 +42,7 @@ class DiskRequests final : public store::FileIo {
   int64_t Read(int fd, uint64_t offset, std::span<char> into) override;
   int64_t Write(int fd, uint64_t offset, std::string_view bytes, bool durable) override;
   int64_t SyncData(int fd) override;
+  void SyncTogether(std::span<store::FileSync> syncs) override;
   int64_t Call(absl::FunctionRef<int64_t()> calls) override { return Perform(nullptr, calls); }
 
  private:

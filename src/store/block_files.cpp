@@ -226,12 +226,17 @@ bool BlockFiles::Rewrite(uint64_t block, File& file) {
 bool BlockFiles::Sync() {
   constexpr size_t kFewFiles = 16;
   bool synced = ReopenUnsynced();
-  // So that one commit of the file system serves most of the syncs.
+  std::vector<File*> files;
   for (auto& [block, open] : open_) {
-    if (open.lasting && open_.size() > kFewFiles) open.file->StartWriteback();
+    if (!open.lasting) continue;
+    // So that one commit of the file system serves most of the syncs.
+    if (open_.size() > kFewFiles) open.file->StartWriteback();
+    files.push_back(open.file.get());
   }
+  const std::vector<bool> results = disk_.SyncEach(files);
+  auto result = results.begin();
   for (auto& [block, open] : open_) {
-    if (open.lasting && !open.file->Sync()) {
+    if (open.lasting && !*result++) {
       synced = false;
       NoteUnsynced(block, open, /*sync_has_failed=*/true);
     }

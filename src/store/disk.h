@@ -77,6 +77,12 @@ class Disk {
   }
   /// The names in a directory. The list is empty if it is certain that there is no such directory.
   virtual std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) = 0;
+  /// File::Sync() for each of these, which it has opened, at the same time if it can.
+  virtual std::vector<bool> SyncEach(const std::vector<File*>& files) {
+    std::vector<bool> synced(files.size());
+    for (size_t at = 0; at < files.size(); ++at) synced[at] = files[at]->Sync();
+    return synced;
+  }
   /// Begins to sync these files in the background; missing ones are skipped. REQUIRES: FinishSync()
   /// was called for the last ones.
   virtual void StartSync(std::vector<std::string> paths) = 0;

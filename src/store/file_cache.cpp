@@ -32,6 +32,36 @@ bool FileCache::Entry::Sync() {
   return cache_.io_->SyncData(use.fd()) == 0;
 }
 
+std::vector<int> FileCache::SyncEach(const std::vector<Entry*>& entries) {
+  // A batch takes a helper thread and its descriptors from the other fibers.
+  constexpr size_t kBatchesMax = 2;
+  const size_t together = std::min<size_t>(16, capacity_ / 4);
+  std::vector<int> errors;
+  while (errors.size() < entries.size()) {
+    // Only open ones, because a fiber that holds descriptors must not wait for another.
+    std::vector<FileSync> syncs;
+    for (size_t at = errors.size(); at < entries.size() && syncs.size() < together; ++at) {
+      Entry& entry = *entries[at];
+      if (batches_ == kBatchesMax || !entry.fd_ || entry.evictions_ != nullptr) break;
+      Acquire(entry);
+      entry.needs_sync_ = false;
+      syncs.push_back({.fd = entry.fd_.get()});
+    }
+    if (syncs.empty()) {
+      errors.push_back(entries[errors.size()]->Sync() ? 0 : errno);
+      continue;
+    }
+    ++batches_;
+    io_->SyncTogether(syncs);
+    --batches_;
+    for (const FileSync& sync : syncs) {
+      Release(*entries[errors.size()]);
+      errors.push_back(sync.error);
+    }
+  }
+  return errors;
+}
+
 void FileCache::Acquire(Entry& entry) {
   entry.in_use_ = true;
   if (entry.fd_) return open_.splice(open_.end(), open_, entry.position_);

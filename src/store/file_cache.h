@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/fiber.h"
 #include "base/unique_fd.h"
@@ -77,6 +78,8 @@ class FileCache {
 
   FileCache(DescriptorReserve& reserve, size_t capacity) : reserve_(reserve), capacity_(capacity) {}
   void set_io(FileIo& io) { io_ = &io; }
+  /// Entry::Sync() for each, several at a time. Returns 0 or errno for each.
+  std::vector<int> SyncEach(const std::vector<Entry*>& entries);
 
  private:
   void Acquire(Entry& entry);
@@ -89,6 +92,7 @@ class FileCache {
   FileIo* io_ = &FileIo::Blocking();
   std::list<Entry*> open_;  // the least recently used one first
   size_t changing_ = 0;     // descriptors that are being opened or closed
+  size_t batches_ = 0;      // of syncs, under way
   base::FiberQueue waiting_;
 };
 

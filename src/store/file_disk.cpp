@@ -185,6 +185,7 @@ class FileDisk::OpenFile final : public File {
   }
 
   bool Sync() override { return entry_.Sync() || Fail("sync"); }
+  FileCache::Entry& entry() { return entry_; }
 
  private:
   bool Fail(const char* call) { return disk_.Fail(call, entry_.path()); }
@@ -441,6 +442,20 @@ bool FileDisk::Exclusively(const std::function<bool()>& change) {
   const bool changed = change();
   root_->exclusive.Release();
   return changed;
+}
+
+std::vector<bool> FileDisk::SyncEach(const std::vector<File*>& files) {
+  // Threads are not worth starting for so few.
+  if (constexpr size_t kFewFiles = 4; files.size() <= kFewFiles) return Disk::SyncEach(files);
+  std::vector<FileCache::Entry*> entries;
+  entries.reserve(files.size());
+  for (File* const file : files) entries.push_back(&static_cast<OpenFile*>(file)->entry());
+  std::vector<bool> synced;
+  for (const int error : cache_.SyncEach(entries)) {
+    errno = error;
+    synced.push_back(error == 0 || Fail("sync", entries[synced.size()]->path()));
+  }
+  return synced;
 }
 
 void FileDisk::StartSync(std::vector<std::string> paths) {

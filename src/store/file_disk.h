@@ -62,6 +62,7 @@ class FileDisk final : public Disk {
   bool Remove(const std::string& path) override;
   bool Discard(const std::string& path) override;
   std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override;
+  std::vector<bool> SyncEach(const std::vector<File*>& files) override;
   void StartSync(std::vector<std::string> paths) override;
   bool FinishSync() override;
   uint64_t FreeBytes() override;

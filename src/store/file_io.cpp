@@ -1,7 +1,10 @@
 #include "store/file_io.h"
 
+#include <cerrno>
+#include <pthread.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include <vector>
 
 namespace martlet::store {
 
@@ -16,6 +19,29 @@ int64_t FileIo::Write(int fd, uint64_t offset, std::string_view bytes, bool dura
 }
 
 int64_t FileIo::SyncData(int fd) { return ::fdatasync(fd); }
+
+// Not std::thread, whose stacks of 8 MiB would count against `ulimit -v` and `-d`.
+void FileIo::SyncTogether(std::span<FileSync> syncs) {
+  constexpr size_t kStackBytes = size_t{256} << 10;
+  const auto run = [](void* argument) -> void* {
+    FileSync& sync = *static_cast<FileSync*>(argument);
+    sync.error = ::fdatasync(sync.fd) == 0 ? 0 : errno;
+    return nullptr;
+  };
+  std::vector<pthread_t> threads(syncs.size());
+  Call([&] {
+    pthread_attr_t attributes;
+    ::pthread_attr_init(&attributes);
+    ::pthread_attr_setstacksize(&attributes, kStackBytes);
+    size_t started = 0;
+    while (started + 1 < syncs.size() &&
+           ::pthread_create(&threads[started], &attributes, run, &syncs[started]) == 0)
+      ++started;
+    for (FileSync& sync : syncs.subspan(started)) run(&sync);
+    while (started > 0) ::pthread_join(threads[--started], nullptr);
+    return ::pthread_attr_destroy(&attributes);
+  });
+}
 
 FileIo& FileIo::Blocking() {
   static FileIo io;

@@ -9,6 +9,11 @@
 
 namespace martlet::store {
 
+struct FileSync {
+  int fd = -1;
+  int error = 0;
+};
+
 /// Makes each call at once, blocking the thread. A shard derives from it, to send the call off as a
 /// request and suspend only the calling fiber.
 ///
@@ -22,6 +27,9 @@ class FileIo {
   virtual int64_t Write(int fd, uint64_t offset, std::string_view bytes, bool durable);
   /// fdatasync(2).
   virtual int64_t SyncData(int fd);
+  /// The same for several files in one Call(), each on a thread of its own. The few workers of a
+  /// ring stay free for the log, for which publishers wait.
+  virtual void SyncTogether(std::span<FileSync> syncs);
   /// Any other calls that may wait. They may run on another thread, so `calls` must touch only
   /// what no other fiber does.
   virtual int64_t Call(absl::FunctionRef<int64_t()> calls) { return calls(); }

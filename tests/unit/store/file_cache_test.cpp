@@ -8,6 +8,7 @@
 #include <string>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -87,6 +88,22 @@ TEST_F(FileCacheTest, TheNextSyncReportsAnErrorOfTheEviction) {
   EXPECT_FALSE(file.Sync());
   EXPECT_EQ(errno, EINVAL);
   EXPECT_TRUE(file.Sync());
+}
+
+TEST_F(FileCacheTest, EachOfManySyncsHasItsOwnResult) {
+  FileCache cache(reserve_, 30);
+  std::deque<FileCache::Entry> files;
+  std::vector<FileCache::Entry*> entries;
+  std::vector<int> errors;
+  for (int at = 0; at < 40; ++at) {
+    const std::string name = std::to_string(at);
+    const bool is_pipe = at % 7 == 0 && ::mkfifoat(directory_.get(), name.c_str(), 0600) == 0;
+    ASSERT_GE(Open(files.emplace_back(cache, name, kNew)), 0);
+    files.back().set_needs_sync(true);
+    entries.insert(entries.begin(), &files.back());  // the evicted ones last
+    errors.insert(errors.begin(), is_pipe ? EINVAL : 0);
+  }
+  EXPECT_EQ(cache.SyncEach(entries), errors);
 }
 
 }  // namespace
