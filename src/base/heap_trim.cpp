@@ -31,26 +31,36 @@ constexpr int kDelayOption = 15;
 constexpr size_t kProbeBytes = size_t{192} << 10U;
 constexpr size_t kProbes = 64;
 
+bool HasOwnMimalloc() {
+  return HostOfThisThread() == nullptr && mi_option_get != nullptr && mi_option_set != nullptr;
+}
+
+void SetPagesRest(bool rest) {
+  if (!HasOwnMimalloc()) return;
+  static const long kUsualDelay = mi_option_get(kDelayOption);
+  mi_option_set(kDelayOption, rest ? kUsualDelay : 0);
+}
+
 /// A collection of mimalloc 2 leaves pages that rest to be looked at when their segment is next
 /// used, which in a quiet time is never (measured: 12 of 20 MiB stay). So the segments are used
-/// here, with a delay of nothing. The delay is one for the process; another thread that frees
-/// meanwhile gives its pages back at once, too, and another trim ends by setting the same value.
+/// here, with a delay of nothing.
 void FlushSegments() {
-  static const long kUsualDelay = mi_option_get(kDelayOption);
-  mi_option_set(kDelayOption, 0);
+  const ReturnPagesAtOnce at_once;
   const AllocationsMayFail they_may;
   std::array<void*, kProbes> probes{};
   for (void*& probe : probes) probe = std::malloc(kProbeBytes);  // never touched
   for (void* probe : probes) std::free(probe);
   mi_collect(true);
-  mi_option_set(kDelayOption, kUsualDelay);
 }
 
 }  // namespace
 
+ReturnPagesAtOnce::ReturnPagesAtOnce() { SetPagesRest(false); }
+ReturnPagesAtOnce::~ReturnPagesAtOnce() { SetPagesRest(true); }
+
 void KeepFreedPagesLonger() {
   constexpr long kDelayMs = 250;
-  if (HostOfThisThread() != nullptr || mi_option_get == nullptr || mi_option_set == nullptr) return;
+  if (!HasOwnMimalloc()) return;
   const long delay_ms = mi_option_get(kDelayOption);
   if (delay_ms > 0 && delay_ms < kDelayMs) mi_option_set(kDelayOption, kDelayMs);
 }
@@ -59,7 +69,7 @@ void TrimHeap() {
   if (HostOfThisThread() != nullptr) return;  // the heap belongs to that program
   if (mi_collect != nullptr) {
     mi_collect(true);
-    if (mi_option_get != nullptr && mi_option_set != nullptr) FlushSegments();
+    if (HasOwnMimalloc()) FlushSegments();
     return;
   }
 #if defined(__GLIBC__)

@@ -9,6 +9,17 @@ namespace martlet::base {
 /// Thread: any. With mimalloc each thread has a heap of its own, and this trims the caller's.
 void TrimHeap();
 
+/// While it lives, pages go back to the system as they are freed. For freeing much in pieces, which
+/// a later trim would return in one long pause. The setting is one for the process: another thread
+/// that frees meanwhile gives its pages back at once too.
+class ReturnPagesAtOnce {
+ public:
+  ReturnPagesAtOnce();
+  ~ReturnPagesAtOnce();
+  ReturnPagesAtOnce(const ReturnPagesAtOnce&) = delete;
+  ReturnPagesAtOnce& operator=(const ReturnPagesAtOnce&) = delete;
+};
+
 /// For a process that frees and takes megabytes all the time: mimalloc would give their pages back
 /// in between, and each would fault again. Call it before other threads trim.
 void KeepFreedPagesLonger();

@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/heap_trim.h"
 
 namespace martlet::store {
 
@@ -77,6 +78,8 @@ void SubjectPool::FreeLastSlab() {
 }
 
 bool SubjectPool::Discarded::FreeSome() {
+  if (pools_.empty()) return false;
+  const base::ReturnPagesAtOnce at_once;
   for (size_t left = kSlabsAtOnce; left > 0 && !pools_.empty(); --left)
     pools_.back()->slabs_.empty() ? pools_.pop_back() : pools_.back()->FreeLastSlab();
   return !pools_.empty();
