@@ -19,7 +19,11 @@ ConsumerContext::ConsumerContext(Consumer& owner, Stream& stream, const std::str
                 scope_v1_) {}
 
 std::string AccountScope(const std::string& domain, const std::string& account) {
-  return (domain.empty() ? "_" : domain) + "." + auth::ShortHash(account);
+  // A new leader asks for each consumer, while the stream waits.
+  thread_local std::pair<std::string, std::string> last;
+  auto& [name, hash] = last;
+  if (hash.empty() || name != account) last = {account, auth::ShortHash(account)};
+  return (domain.empty() ? "_" : domain) + "." + hash;
 }
 
 AccountId ConsumerContext::account_id() const { return stream_.account_id(); }

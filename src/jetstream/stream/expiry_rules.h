@@ -12,10 +12,14 @@
 
 namespace martlet::jetstream {
 
+inline int64_t AfterTtl(int64_t time_ns, int64_t seconds) {
+  return seconds > 0 && seconds <= kNever / kSecondNs ? After(time_ns, seconds * kSecondNs)
+                                                      : kNever;
+}
+
 /// By `Nats-TTL` alone; kNever if it has none.
 inline int64_t EndOfTtl(const store::StoredMessage& message) {
-  const int64_t ttl = ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0);
-  return ttl > 0 && ttl <= kNever / kSecondNs ? After(message.time_ns, ttl * kSecondNs) : kNever;
+  return AfterTtl(message.time_ns, ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0));
 }
 
 /// For readers that may meet a message before StreamExpiry has removed it. A value.
@@ -38,9 +42,8 @@ class ExpiryRules {
                             ? ReadTtl(HeaderOf(message.headers, "Nats-TTL")).value_or(0)
                             : 0;
     if (ttl == kNeverExpires) return kNever;
-    const bool has_ttl = allows_ttls_ && ttl > 0 && ttl <= kNever / kSecondNs;
     return std::min(max_age_ns_ > 0 ? After(message.time_ns, max_age_ns_) : kNever,
-                    has_ttl ? After(message.time_ns, ttl * kSecondNs) : kNever);
+                    allows_ttls_ ? AfterTtl(message.time_ns, ttl) : kNever);
   }
 
  private:

@@ -62,7 +62,7 @@ struct RecentIds::Ids {
   struct Key {
     uint64_t bits = 0;  // of a slot
     size_t part = 0;
-    std::string_view text;
+    std::string_view text;  // null: the one that the bits lead to
     const Ids* ids = nullptr;
   };
   struct Hash {
@@ -75,7 +75,9 @@ struct RecentIds::Ids {
     using is_transparent = void;
     bool operator()(const Slot& a, const Slot& b) const { return a.bits == b.bits; }
     bool operator()(const Slot& slot, const Key& key) const {
-      return (slot.bits ^ key.bits) >> 40U == 0 && key.ids->At(slot).text == key.text;
+      return (slot.bits ^ key.bits) >> 40U == 0 &&
+             key.ids->At(slot).text ==
+                 (key.text.data() != nullptr ? key.text : key.ids->At(Slot{key.bits}).text);
     }
   };
   using Part = absl::flat_hash_set<Slot, Hash, Equal>;
@@ -181,6 +183,23 @@ bool RecentIds::is_indexed() const { return ids_ == nullptr || ids_->unindexed =
     return ids.KeyOf(id.text, ids.next_chunk, offset);
   };
   const auto put = [&](const Ids::Key& key) { ids.Insert(key).bits = key.bits; };
+  // A part at a time stays in the cache and the TLB. Equal ids keep their order.
+  if (const size_t count = std::min(limit, ids.unindexed); count >= Ids::kWholeMax) {
+    std::vector<std::vector<uint64_t>> by_part(ids.parts.size());
+    for (auto& slots : by_part) slots.reserve(2 * count / by_part.size());
+    for (size_t left = count; left > 0; --left) {
+      const Ids::Key key = take();
+      by_part[key.part].push_back(key.bits);
+    }
+    for (size_t part = 0; part < by_part.size(); ++part) {
+      const std::vector<uint64_t>& slots = by_part[part];
+      for (size_t at = 0; at < slots.size(); ++at) {
+        if (const size_t ahead = at + 8; ahead < slots.size())
+          ids.parts[part].prefetch(Ids::Slot{slots[ahead]});
+        put({slots[at], part, {}, &ids});
+      }
+    }
+  }
   // Each misses the cache, so many are fetched together.
   for (constexpr size_t kTogether = 16; limit >= kTogether && ids.unindexed >= kTogether;) {
     std::array<Ids::Key, kTogether> keys;
@@ -194,7 +213,7 @@ bool RecentIds::is_indexed() const { return ids_ == nullptr || ids_->unindexed =
 }
 
 void RecentIds::IndexAll() {
-  constexpr size_t kAtOnce = 32768;
+  constexpr size_t kAtOnce = 131072;
   for (Index(kAtOnce); !is_indexed(); Index(kAtOnce)) base::Fiber::Yield();
 }
 

@@ -33,6 +33,15 @@ TEST(RecentIds, FindsTheNewestOfEachTextInALargeWindow) {
   }
 }
 
+TEST(RecentIds, IndexingAllAtOnceKeepsTheNewestOfEachText) {
+  constexpr uint64_t kTexts = 20'000;
+  RecentIds ids;
+  for (uint64_t at = 0; at < 2 * kTexts; ++at) ids.Add(std::to_string(at % kTexts), at, 1);
+  ids.IndexAll();
+  for (uint64_t text = 0; text < kTexts; ++text)
+    ASSERT_EQ(SequenceOfId(ids, std::to_string(text)), kTexts + text);
+}
+
 TEST(RecentIds, ItsTablesGrowAtDifferentTimes) {
   constexpr size_t kBatch = 1000;
   RecentIds ids;
