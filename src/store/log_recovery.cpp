@@ -257,8 +257,9 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
 }
 
 // `damaged_bytes` are those of the whole block.
-void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message,
-                              uint64_t damaged_bytes) {
+[[gnu::flatten]] void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset,
+                                               const StoredMessage& message,
+                                               uint64_t damaged_bytes) {
   CountInBatch(message.sequence);
   if (message.sequence <= state().last_sequence || message.sequence < block.first ||
       message.sequence - block.first >= UINT32_MAX) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstring>
 #include <span>
 #include <sys/mman.h>
 #include <utility>
@@ -63,6 +64,10 @@ class TextSort {
   }
 
   static uint64_t KeyOf(std::string_view rest) {
+    if (uint32_t word = 0; rest.size() >= sizeof word) {
+      std::memcpy(&word, rest.data(), sizeof word);
+      return uint64_t{__builtin_bswap32(word)} << 32U;
+    }
     const auto byte = [&](size_t at) {
       return at < rest.size() ? uint64_t{static_cast<uint8_t>(rest[at])} << (56 - 8 * at) : 0;
     };
@@ -106,6 +111,7 @@ class TextSort {
 
   void SortByKeys(std::span<uint64_t> items) {
     constexpr size_t kFewItems = 64;
+    if (std::ranges::is_sorted(items)) return;  // as keys with a counter or a time are
     if (items.size() <= kFewItems) return std::sort(items.begin(), items.end());
     if (items.size() > scratch_.size()) return Halve(items);
     std::span<uint64_t> from = items;
@@ -159,7 +165,7 @@ uint32_t SubjectTable::FindOrAdd(std::string_view text) {
   return id;
 }
 
-void SubjectTable::Grow() {
+[[gnu::noinline]] void SubjectTable::Grow() {
   const std::span<const uint64_t> before = slots_;
   const auto memory_before = std::pair(std::exchange(small_, {}), std::exchange(large_, {}));
   const size_t bytes = 2 * before.size_bytes();
@@ -190,7 +196,7 @@ void SubjectTable::Erase(uint32_t id) {
   --size_;
 }
 
-void SubjectTable::Drain(absl::FunctionRef<void(uint32_t id)> visit) && {
+[[gnu::noinline]] void SubjectTable::Drain(absl::FunctionRef<void(uint32_t id)> visit) && {
   size_t count = 0;
   pool_.ForEach([&](uint32_t id) { slots_[count++] = id; });  // as they lie in memory
   const std::span<uint64_t> items = slots_.first(count);
