@@ -44,6 +44,8 @@ class BlockFiles {
   size_t block_bytes() const { return block_bytes_; }
   /// Before the first Stage(). The journal outlives this.
   void set_journal(Journal& journal) { journal_ = &journal; }
+  /// REQUIRES: the journal has nothing of this log.
+  void LeaveJournal() { journal_ = nullptr; }
   bool has_journal() const { return journal_ != nullptr; }
 
   /// The seed of all checksums in the log.

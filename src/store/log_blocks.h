@@ -86,6 +86,11 @@ struct LogBlock {
   uint64_t Next(uint64_t from) const;
   uint64_t Previous(uint64_t up_to) const;
   uint64_t CountFrom(uint64_t from) const;
+  /// After its end was cut off. What those frames had saved is unknown, so the rest counts as
+  /// without waste.
+  void ForgetWaste() {
+    if (saved_bytes != 0) saved_bytes = static_cast<int64_t>(live_bytes - bytes());
+  }
   /// Return the memory, which clear() would keep.
   void FreeEntries() { std::vector<LogEntry>().swap(entries); }
   void FreeRecords() { std::string().swap(records); }

@@ -46,6 +46,18 @@ void LogCommitter::OnCutBack() {
   if (reached_ > committed_) SaveReached();
 }
 
+void LogCommitter::OnReverted() {
+  for (const uint64_t first : std::exchange(changed_, {})) {
+    LogBlock* const block = blocks_.Find(first);
+    if (block == nullptr) continue;
+    block->records.resize(block->written - block->begin);
+    block->changed = block->lasting = false;
+  }
+  std::erase_if(full_, [&](uint64_t first) { return first >= blocks_.back().first; });
+  offers_.clear();
+  ++generation_;
+}
+
 void LogCommitter::SaveReached() {
   if (files_ == nullptr || committed_ == reached_) return;
   files_->SaveReached(reached_ = committed_);

@@ -73,6 +73,14 @@ class LogCommitter {
   void ForgetBehind(uint64_t first);
   /// Files and index were cut back to the same sequence.
   void OnCutBack();
+  /// The blocks with uncommitted records.
+  const std::vector<uint64_t>& changed() const { return changed_; }
+  /// Whether those records are all that the log and its files differ in.
+  bool CanRevert() const {
+    return !must_write_ && late_.empty() && blocks_.doomed() == 0 && unscrubbed_.empty();
+  }
+  /// The index has undone them.
+  void OnReverted();
 
   // See the functions of MessageLog with the same names.
   bool Commit(bool sync);

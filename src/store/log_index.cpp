@@ -95,6 +95,28 @@ LogBlock* LogIndex::Erase(uint64_t sequence) {
   return &block;
 }
 
+bool LogIndex::Restore(uint64_t sequence) {
+  if (blocks_.empty()) return false;
+  LogBlock& block = blocks_[blocks_.BlockOf(sequence)];
+  const size_t at = block.EntryFrom(sequence);
+  if (at == block.entries.size()) return false;
+  LogEntry& entry = block.entries[at];
+  StoredMessage message;
+  if (block.first + entry.sequence != sequence || entry.subject != 0 ||
+      !blocks_.Read(block, entry, message))
+    return false;
+  const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
+  entry = LogEntry::Of(block.first, entry.offset, bytes, message);
+  entry.subject |= subjects_.InsertMessage(message.subject, sequence) << 1U;
+  ++block.messages;
+  block.live_bytes += entry.bytes;
+  ++state_.messages;
+  state_.bytes += CountedBytes(entry);
+  state_.first_sequence = std::min(state_.first_sequence, sequence);
+  if (!message.headers.empty() && deadlines_ != nullptr) deadlines_->Add(block.first, message);
+  return true;
+}
+
 void LogIndex::Clear() {
   for (size_t at = 0; at < blocks_.size(); ++at) blocks_[at].messages = 0;
   blocks_.DropEmptyFront();
@@ -119,6 +141,7 @@ void LogIndex::SkipTo(uint64_t sequence, int64_t time_ns) {
 
 void LogIndex::RewindTo(uint64_t sequence, int64_t time_ns) {
   SkipTo(sequence, time_ns);
+  if (timed_ > sequence) timed_ = 0;
   if (state_.messages == 0 && sequence == 0) state_.first_sequence = 0;
 }
 

@@ -85,6 +85,9 @@ class LogIndex {
     return Remove(sequence, [](const LogBlock&) {});
   }
 
+  /// Undoes Remove(). False: its entry has gone, or its record cannot be read.
+  bool Restore(uint64_t sequence);
+
   /// Removes all messages and drops their blocks. REQUIRES: the last file has no message.
   void Clear();
 

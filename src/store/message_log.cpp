@@ -277,10 +277,7 @@ bool MessageLog::CutBack() {
     block.records.clear();
     block.summary_checksum = 0;
     block.begin = block.written = end.offset;
-    // What the frames of the lost end had saved is unknown, so the rest counts as without waste.
-    if (block.saved_bytes != 0) {
-      block.saved_bytes = static_cast<int64_t>(block.live_bytes - end.offset);
-    }
+    block.ForgetWaste();
     needs_block_ = block.packed && block.first <= end.sequence;
   }
   index_.RewindTo(end.sequence, end.time_ns);

@@ -80,6 +80,7 @@ class MessageLog {
   /// Commit(true) through a journal that several logs share: Stage() on each, the journal's commit,
   /// Apply() on each with whether both went well, and then TidyUp() on each that was applied.
   void UseJournal(Journal& journal) { files_->set_journal(journal); }
+  void LeaveJournal() { files_->LeaveJournal(); }
   /// For a log that takes the place of `before` on the same files.
   void InheritUnsynced(const MessageLog& before) { files_->InheritUnsynced(*before.files_); }
   bool Stage() { return committer_.Stage(); }
@@ -107,6 +108,9 @@ class MessageLog {
   void SaveReached();
   /// The last sequence of the last successful Commit().
   uint64_t committed() const { return committer_.committed(); }
+
+  /// How many files the next commit writes to.
+  size_t changed_blocks() const { return committer_.changed().size(); }
 
   /// Whether full blocks are compressed from now on. FindWaste() finds the earlier ones.
   void set_compresses(bool compresses) { blocks_.set_compresses(compresses); }
@@ -249,6 +253,7 @@ class MessageLog {
   std::vector<uint64_t> RemovedSequences() const { return index_.RemovedSequences(); }
 
  private:
+  friend class LogRevert;
   friend class LogTransfer;
 
   void StartBlock();

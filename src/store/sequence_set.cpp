@@ -22,12 +22,29 @@ size_t SequenceSet::ChunkFrom(uint64_t sequence) const {
 }
 
 void SequenceSet::Append(uint64_t sequence) {
-  const bool is_full = size_ > 0 && chunks_.back().offsets.size() == kChunkMax;
+  const bool is_full = size_ > 0 && chunks_.back().offsets.size() >= kChunkMax;
   if (size_ == 0 || is_full || sequence - chunks_.back().base > UINT32_MAX) {
     chunks_.emplace_back().base = sequence;
     if (is_full) chunks_.back().offsets.reserve(kChunkMax);
   }
   chunks_.back().offsets.push_back(static_cast<uint32_t>(sequence - chunks_.back().base));
+  ++size_;
+}
+
+void SequenceSet::Insert(uint64_t sequence) {
+  size_t at = ChunkFrom(sequence);
+  if (at == chunks_.size()) return Append(sequence);
+  if (sequence < chunks_[at].base) {
+    if (at > head_ && chunks_[at - 1].offsets.size() < kChunkMax &&
+        sequence - chunks_[at - 1].base <= UINT32_MAX) {
+      --at;
+    } else {
+      chunks_.insert(chunks_.begin() + at, Chunk{sequence, {}});
+    }
+  }
+  auto& offsets = chunks_[at].offsets;
+  const auto offset = static_cast<uint32_t>(sequence - chunks_[at].base);
+  offsets.insert(std::ranges::lower_bound(offsets, offset), offset);
   ++size_;
 }
 

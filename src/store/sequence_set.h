@@ -22,7 +22,7 @@ struct SequenceSpan {
   uint64_t last() const { return first + length; }
 };
 
-/// A sorted set that grows at its end and shrinks anywhere. Queries return 0 for "none".
+/// A sorted set that mostly grows at its end, and shrinks anywhere. Queries return 0 for "none".
 /// Parts of it can be folded into spans. A query is exact unless its bound divides a span.
 ///
 /// Size: 64 bytes for up to four sequences, about 4 bytes for each further one, and 16 for a span.
@@ -41,6 +41,8 @@ class SequenceSet {
 
   /// REQUIRES: it is above all others.
   void Append(uint64_t sequence);
+  /// REQUIRES: it is not in the set, and in the range of no span.
+  void Insert(uint64_t sequence);
   /// REQUIRES: it is in the set, and in no span.
   void Erase(uint64_t sequence);
 

@@ -61,6 +61,12 @@ uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
   return id;
 }
 
+uint32_t Subjects::InsertMessage(std::string_view text, uint64_t sequence) {
+  const uint32_t id = FindOrAdd(text);
+  pool_[id].messages() == 0 ? pool_.AddMessage(id, sequence) : pool_.SetOf(id).Insert(sequence);
+  return id;
+}
+
 uint32_t Subjects::FindOrAdd(std::string_view text) {
   if (loading_ != nullptr) [[unlikely]] {
     if (!loading_->is_full()) return loading_->FindOrAdd(text);

@@ -15,6 +15,7 @@
 #include "rounds.h"
 #include "simulated_disk.h"
 #include "store/log_counts.h"
+#include "store/log_revert.h"
 #include "store/message_log.h"
 #include "store/sequence_bitmap.h"
 
@@ -241,6 +242,74 @@ TEST_P(Paging, AfterACrashAStartFromTheIndexesEqualsAFullRead) {
       ASSERT_NO_FATAL_FAILURE(CompareLogs(*log, *OpenUnpaged(bare), random));
     }
   }
+}
+
+// Returns the removed messages, in order.
+std::vector<uint64_t> ChangeUncommitted(MessageLog& log, base::Random& random) {
+  std::vector<uint64_t> removed;
+  for (uint32_t left = random.Below(60); left > 0; --left) {
+    log.Append(SkewedSubject(random, random.Next()), "", std::string(random.Below(200), 'u'), -1);
+    const uint64_t at = random.Below(2) == 0 ? log.state().first_sequence
+                                             : 1 + random.Next() % log.state().last_sequence;
+    if (random.Below(4) == 0 && log.Remove(at)) removed.push_back(at);
+  }
+  std::ranges::sort(removed);
+  return removed;
+}
+
+TEST_P(Paging, ARevertedLogGoesOnLikeOneThatNeverChanged) {
+  int in_place = 0;
+  for (const uint64_t seed : TestSeeds(Rounds(10U))) {
+    SCOPED_TRACE(seed);
+    base::Random random(seed);
+    SimulatedDisk disk(seed);
+    SimulatedDisk model_disk(seed);
+    std::unique_ptr<MessageLog> log = Open(disk);
+    const std::unique_ptr<MessageLog> model = OpenUnpaged(model_disk);
+    for (int step = 0; step < 30; ++step) {
+      const uint64_t change = random.Next();
+      for (MessageLog* const one : {log.get(), model.get()})
+        ASSERT_NO_FATAL_FAILURE(ChangeAtRandom(*one, change));
+      const LogSavepoint savepoint = log->TakeSavepoint();
+      if (random.Below(2) == 0 && log->CanCommitUpTo(savepoint) &&
+          log->Has(log->state().last_sequence)) {
+        log->Append("later", "", std::string(random.Below(kPagedBlockBytes), 'u'), -1);
+        ASSERT_TRUE(log->CommitUpTo(savepoint));
+      } else if (random.Below(2) == 0) {
+        Settle(*log);
+      } else {
+        ASSERT_TRUE(log->Commit(false));
+      }
+      ChangeUncommitted(*log, random);
+      const bool is_reverted = LogRevert(*log).ToCommitted(model->state().last_time_ns);
+      in_place += is_reverted ? 1 : 0;
+      if (!is_reverted || random.Below(8) == 0) log = Open(disk);
+      ASSERT_NO_FATAL_FAILURE(CompareLogs(*log, *model, random));
+      ASSERT_EQ(log->FirstTime(), model->FirstTime());
+    }
+  }
+  EXPECT_GT(in_place, 0);
+}
+
+TEST(LogRevert, ALogInMemoryGoesOnLikeOneThatNeverChanged) {
+  int in_place = 0;
+  for (const uint64_t seed : TestSeeds(40)) {
+    SCOPED_TRACE(seed);
+    base::Random random(seed);
+    MessageLog log;
+    MessageLog model;
+    for (int step = 0; step < 20; ++step, ++in_place) {
+      const uint64_t change = random.Next();
+      for (MessageLog* const one : {&log, &model})
+        ASSERT_NO_FATAL_FAILURE(ChangeAtRandom(*one, change));
+      if (random.Below(3) == 0) log.EndBlock(0);
+      const LogState& then = model.state();
+      if (!LogRevert(log).To(then.last_sequence, then.last_time_ns, ChangeUncommitted(log, random)))
+        break;
+      ASSERT_NO_FATAL_FAILURE(CompareLogs(log, model, random));
+    }
+  }
+  EXPECT_GT(in_place, 0);
 }
 
 TEST_P(Paging, AStartReadsAndKeepsLittleOfOldBlocks) {
