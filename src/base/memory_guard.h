@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace martlet::base {
 
@@ -12,7 +13,7 @@ enum class MemoryLevel : uint8_t {
   kEnough,
   kTight,     // caches shrink
   kShort,     // new work is refused, but for what an operator needs
-  kCritical,  // that too
+  kCritical,  // and most of that
 };
 
 /// While memory is short, the server refuses new connections, subscriptions and stored messages, so
@@ -42,25 +43,37 @@ class MemoryGuard {
                               : now                       ? MemoryLevel::kShort
                               : used_bytes >= Percent(75) ? MemoryLevel::kTight
                                                           : MemoryLevel::kEnough;
-    level_.store(level, kRelaxed);
+    const bool stays = level_.exchange(level, kRelaxed) == level;
     // Or a fast publisher would pass a small limit between two measurements.
     const uint64_t room_ms = now ? kPauseMs : (short_from() - used_bytes) / kGrowthBytesInMs;
     pause_ms_.store(std::clamp<uint64_t>(room_ms, 5, kPauseMs), kRelaxed);
-    admitted_.store(0, kRelaxed);
+    if (!stays || level != MemoryLevel::kCritical) admitted_.store(0, kRelaxed);
+    // Above the level at which a leader with the same limit refuses. Small messages take several
+    // times their size, and buffers on their way.
+    copy_room_.store((Percent(89) - std::min(used_bytes, Percent(89))) / 8, kRelaxed);
+    copied_.store(0, kRelaxed);
     if (now == before) return Change::kNone;
     return now ? Change::kShort : Change::kEnough;
   }
 
-  /// While memory is short, a few in each interval.
+  /// While memory is short, a few in each interval. While it is critical, a few in all.
   bool AdmitConnection() {
-    constexpr uint32_t kConnectionsMax = 4;
-    return !is_short() ||
-           (level() == MemoryLevel::kShort && admitted_.fetch_add(1, kRelaxed) < kConnectionsMax);
+    if (!is_short()) return true;
+    return admitted_.fetch_add(1, kRelaxed) < (level() == MemoryLevel::kShort ? 4U : 32U);
   }
-  /// For a client that has so many. A few are enough for requests.
+  /// For a client that has so many. One is enough for requests.
   bool AllowsSubscription(size_t present) const {
-    constexpr size_t kSubscriptionsMax = 8;
-    return !is_short() || (level() == MemoryLevel::kShort && present < kSubscriptionsMax);
+    return !is_short() || present < (level() == MemoryLevel::kShort ? 8U : 1U);
+  }
+  /// How many bytes of messages a replica may fetch to catch up. 0: memory is full. Nothing: the
+  /// next measurement must show what earlier ones have taken.
+  std::optional<uint64_t> ReserveForCopy(uint64_t wanted) const {
+    constexpr uint64_t kRoomMin = uint64_t{64} << 10;
+    const uint64_t room = copy_room_.load(kRelaxed);
+    if (room < kRoomMin) return 0;
+    const uint64_t taken = copied_.fetch_add(wanted, kRelaxed);
+    if (taken > room - kRoomMin) return std::nullopt;
+    return std::min(wanted, room - taken);
   }
 
   MemoryLevel level() const { return level_.load(kRelaxed); }
@@ -79,6 +92,8 @@ class MemoryGuard {
   uint64_t limit_bytes_ = 0;
   std::atomic<MemoryLevel> level_{MemoryLevel::kEnough};
   std::atomic<uint32_t> admitted_{0};
+  std::atomic<uint64_t> copy_room_{UINT64_MAX};
+  mutable std::atomic<uint64_t> copied_{0};  // since the last measurement
   std::atomic<uint64_t> next_ms_{0};
   std::atomic<uint64_t> pause_ms_{kPauseMs};
 };

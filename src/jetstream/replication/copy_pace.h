@@ -16,6 +16,9 @@ class CopyPace {
   /// More than a leader has in flight, so that the copy gains on them.
   static constexpr uint64_t kBytesMax = uint64_t{6} << 20;
 
+  /// For a member that lacks memory, at a time.
+  static constexpr uint64_t kRangesMax = 32768;
+
   uint64_t bytes() const { return bytes_; }
   uint64_t timeout_ms() const { return timeout_ms_; }
 

@@ -31,6 +31,7 @@ void CopyReceiver::Continue() {
       return End();
     }
     if (install_) return Install();
+    if (copying_->bytes == 0) return AwaitMemory();
     is_large_ = true;
     if (!copying_->is_large) End();
   }
@@ -43,12 +44,40 @@ void CopyReceiver::Continue() {
     if (copying_) replica_.Poke();
     return End();
   }
+  if (replica_.now() < asks_not_before_) return replica_.FollowAt(asks_not_before_);
   if (copying_ || Begin()) Ask();
+}
+
+// It frees its slot, because other copies may have something to drop. A draft that does not fit
+// would keep the server short of memory, so it begins anew, ever later.
+void CopyReceiver::AwaitMemory() {
+  constexpr uint64_t kAfterDraftMs = 10'000;
+  constexpr uint8_t kDoublingsMax = 6;
+  constexpr uint32_t kDraftWaitsMax = 15;
+  if (!std::exchange(has_warned_, true)) {
+    replica_.Report(base::LogLevel::kWarning,
+                    "cannot catch up: the server is near its memory limit. Purge a stream, or "
+                    "restart with a higher limit");
+  }
+  asks_not_before_ = replica_.now() + kRetryMs;
+  replica_.FollowAt(asks_not_before_);
+  if (copying_->draft) {
+    if (++copying_->waits < kDraftWaitsMax) return;
+    asks_not_before_ += kAfterDraftMs << std::min(dropped_drafts_++, kDoublingsMax);
+  }
+  End();
 }
 
 // A request that is repeated keeps its token, because the answer may only be late.
 void CopyReceiver::Ask() {
+  constexpr uint64_t kNextMeasurementMs = 10;
+  const auto wanted = [&] {
+    return copying_->is_large ? copying_->pace.bytes() : CopyPace::kSmallBytes;
+  };
   if (copying_->token == 0) {
+    const std::optional<uint64_t> bytes = strand_.host.Memory().ReserveForCopy(wanted());
+    if (!bytes) return replica_.FollowAt(replica_.now() + kNextMeasurementMs);
+    copying_->bytes = *bytes;
     // Only between requests, because the copy must not be older than what is applied.
     replica_.ApplyCommitted();
     copying_->token = strand_.random.Next() | 1U;
@@ -62,9 +91,11 @@ void CopyReceiver::Ask() {
   replica_.FollowAt(copying_->timeout_at);
   cluster_.notes().Send(
       raft::ServerOf(copying_->leader),
-      note::CopyRequest{replica_.key(), replica_.group().self(), copying_->token,
-                        target.log()->state().last_sequence + 1,
-                        copying_->is_large ? copying_->pace.bytes() : CopyPace::kSmallBytes});
+      note::CopyRequest{
+          replica_.key(), replica_.group().self(), copying_->token,
+          target.log()->state().last_sequence + 1, std::min(copying_->bytes, wanted()),
+          copying_->bytes == 0 && !copying_->draft ? target.log()->state().messages : 0,
+          ranges_from_});
 }
 
 // A damaged store stays until its replacement is whole: it may yet be the best there is.
@@ -92,13 +123,19 @@ bool CopyReceiver::Begin() {
 
 // Or a member that has missed a whole turnover of its stream would hold it twice. A kill between
 // the two checkpoints makes the removal look like damage, and the whole stream is copied.
-bool CopyReceiver::MakeRoom(uint64_t first_sequence) {
+bool CopyReceiver::MakeRoom(const note::Copy& copy) {
   ReplicaStore& store = replica_.store();
   const store::LogState& state = store.log()->state();
-  if (state.messages == 0 || state.first_sequence >= first_sequence || !store.has_expected_totals())
+  const bool has_more =
+      copy.ranges.size() / 2 > CopyPace::kRangesMax && copy.ranges.end()[-2] < state.last_sequence;
+  ranges_from_ = has_more ? copy.ranges.end()[-2] : 0;
+  if (state.messages == 0 || (state.first_sequence >= copy.first_sequence && copy.ranges.empty()))
     return true;
+  // Not for each piece, since it takes a checkpoint.
+  if (!store.has_expected_totals() && copying_->bytes != 0) return true;
   if (store.files() != nullptr && !replica_.files.Save()) return false;
-  store.DropBelow(first_sequence);
+  store.KeepOnly(copy.ranges.empty() ? std::vector{copy.first_sequence, state.last_sequence}
+                                     : copy.ranges);
   return replica_.files.NoteDisk(store.Save(false));
 }
 
@@ -106,7 +143,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
   if (!copying_->draft)
     replica_.damage.set_trusted_from(std::max(replica_.damage.trusted_from(), copy.index));
-  if (!copying_->draft && !copy.rest && !MakeRoom(copy.first_sequence)) return false;
+  if ((!copying_->draft || copying_->bytes == 0) && !copy.rest && !MakeRoom(copy)) return false;
   if (!target.AddCopied(copy.messages) || !replica_.files.NoteDisk(target.Write())) return false;
   if (!copy.rest) return true;
   if (!copy.rest->replica || copy.rest->created_ns != replica_.store().created_ns()) return false;
@@ -134,7 +171,8 @@ bool CopyReceiver::Take(note::Copy copy) {
   }
   replica_.List();
   install_ = position;
-  is_large_ = false;
+  is_large_ = has_warned_ = false;
+  dropped_drafts_ = 0;
   replica_.damage.set_trusted_from(copy.index);
   End();
   return true;

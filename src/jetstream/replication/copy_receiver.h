@@ -15,6 +15,7 @@ namespace martlet::jetstream {
 
 /// Asks for the messages that it lacks, a piece at a time. The piece that reaches the end also has
 /// all else, as of the same entry, and says which of the earlier messages still exist.
+/// While memory has no room it asks only what it can drop.
 ///
 /// Ownership: its replica's.
 class CopyReceiver : private ReplicaPart {
@@ -44,18 +45,25 @@ class CopyReceiver : private ReplicaPart {
     uint64_t asked_at = 0;
     uint64_t token = 0;  // of the request under way; 0: none
     uint64_t timeout_at = 0;
+    uint64_t bytes = 0;  // that memory has room for
+    uint32_t waits = 0;  // for memory
     std::optional<note::Copy> reply = {};
     std::unique_ptr<ReplicaStore> draft = {};  // null: the messages go to the store itself
   };
 
   bool Begin();
   void Ask();
-  bool MakeRoom(uint64_t first_sequence);
+  bool MakeRoom(const note::Copy& copy);
+  void AwaitMemory();
   bool Take(note::Copy copy);
 
   std::optional<Copying> copying_;
   std::optional<raft::Position> install_;
   bool is_large_ = false;  // a small copy has not been enough
+  bool has_warned_ = false;
+  uint8_t dropped_drafts_ = 0;
+  uint64_t asks_not_before_ = 0;
+  uint64_t ranges_from_ = 0;
   WorkList<Replica>::Entry awaits_copy_{replica_};
 };
 

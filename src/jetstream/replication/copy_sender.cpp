@@ -63,13 +63,20 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   note::Copy copy = {replica_.key(), request.token,
                      replica_.leads() ? applied : std::max(applied, replica_.damage.trusted_from()),
                      messages.Take()};
-  if (replica_.leads()) copy.first_sequence = log.state().first_sequence;
+  const bool is_sound =
+      replica_.leads() || (copy.index == applied && replica_.store().has_expected_totals());
+  if (is_sound) copy.first_sequence = log.state().first_sequence;
   if (at == 0) {
     copy.rest = replica_.store().Record();
     copy.rest->replica->member.set_position(replica_.group().applied());
     copy.ranges = replica_.store().Ranges();
     if (retain_until_ == kNotDue) replica_.group().Retain(applied);
     retain_until_ = replica_.now() + kRetainMs;
+  } else if (request.held != 0 && is_sound) {
+    // Listing them takes a pass over the stream, so it must free a good part.
+    const uint64_t needed = log.state().messages - log.Count(all, request.next);
+    if (needed < request.held - request.held / 32)
+      copy.ranges = replica_.store().Ranges(request.ranges_from, CopyPace::kRangesMax);
   }
   cluster_.notes().Send(to, std::move(copy));
   return true;

@@ -299,6 +299,8 @@ struct CopyRequest {
   uint64_t token = 0;
   uint64_t next = 0;   // the first sequence that it lacks
   uint64_t bytes = 0;  // of messages; above CopyPace::kSmallBytes it gets at least one
+  uint64_t held = 0;   // its messages, if it lacks memory: it gets the ranges if some can go
+  uint64_t ranges_from = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -307,6 +309,8 @@ struct CopyRequest {
     field("token", self.token);
     field("next", self.next);
     field("bytes", self.bytes);
+    field("held", self.held);
+    field("ranges_from", self.ranges_from);
   }
 };
 

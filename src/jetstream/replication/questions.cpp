@@ -23,9 +23,11 @@ std::string AnswerFor(Cluster& cluster, const Replica& replica, const note::Ques
     const ReplicaStore& store = replica.store();
     const ServerId leader = raft::ServerOf(replica.group().leader());
     const uint64_t last_sequence = replica.LastLoggedSequence();
+    // A new member that has paused its first copy has messages, but no consumers.
+    const bool has_state = last_sequence > 0 && replica.group().applied().index > 0;
     return ToWire(note::Progress{.leader = cluster.servers().IsOnline(leader) ? leader : 0,
                                  .is_stuck = replica.watch.is_stuck(),
-                                 .is_whole = !store.head().damaged && last_sequence > 0,
+                                 .is_whole = !store.head().damaged && has_state,
                                  .last_sequence = last_sequence,
                                  .index = replica.group().applied().index,
                                  .last_index = replica.group().last_index(),

@@ -9,6 +9,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/stream/log_settings.h"
 #include "store/log_cut.h"
+#include "store/log_revert.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -96,7 +97,10 @@ bool ReplicaStore::Load() {
   SetLog(std::move(log));
   is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) &&
                !log_->Load(context_.engine.LoadScratchBytes()).unreadable;
-  if (!is_loaded_) return false;
+  return is_loaded_ && ApplyUnwritten();
+}
+
+bool ReplicaStore::ApplyUnwritten() {
   Reach(written_);
   for (const auto& entry : unwritten_) ApplyPart(entry->data, Part::kLog);
   if (!is_loaded_) return false;
@@ -197,8 +201,10 @@ void ReplicaStore::OnTotals(const LogTotals& totals) {
   head_.is_blank = false;
 }
 
+// Overwritten keys leave a mark in many blocks, each of which takes a write of its own.
 size_t ReplicaStore::WriteBytes() const {
-  return std::min(size_t{256} << 10, context_.settings.block_bytes);
+  const size_t factor = std::clamp<size_t>(log_->changed_blocks() / 4, 1, 16);
+  return std::min(factor * (size_t{256} << 10), context_.settings.block_bytes);
 }
 
 bool ReplicaStore::wants_write() const {
@@ -279,8 +285,21 @@ void ReplicaStore::KeepForUndo(uint64_t sequence) {
 
 bool ReplicaStore::RollBack() {
   uncommitted_until_ = proposed_sequence_ = 0;
-  if (files_ != nullptr) return Load();
-  RebuildInMemory();
+  savepoint_.reset();
+  ConfigureLog();  // an update may be among the changes
+  store::LogRevert revert(*log_);
+  if (files_ != nullptr) {
+    const bool is_reverted = is_loaded_ && !head_.damaged &&
+                             revert.ToCommitted(written_.last_time_ns) &&
+                             written_.Match(log_->state());
+    return is_reverted ? ApplyUnwritten() : Load();
+  }
+  std::vector<uint64_t> removed;
+  removed.reserve(undo_.size());
+  for (const auto& [sequence, record] : undo_) removed.push_back(sequence);
+  if (!revert.To(head_.totals.last_sequence, head_.totals.last_time_ns, removed)) RebuildInMemory();
+  undo_.clear();
+  (void)log_->FirstTime();
   return true;
 }
 
@@ -301,10 +320,10 @@ void ReplicaStore::RebuildInMemory() {
     restore_below(at);
     if (before->Read(at, message)) AppendBehindGap(message, *log_);
     context_.steps += StepsFor(message.body.size());
+    before->Remove(at);  // or the stream would need its memory twice
     slice.YieldIfUsed();
   }
   restore_below(head_.totals.last_sequence + 1);
-  undo_.clear();
   Reach(head_.totals);
 }
 
@@ -316,12 +335,7 @@ bool ReplicaStore::AddCopied(std::string_view messages) {
 }
 
 bool ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
-  Slice slice(context_);
-  uint64_t from = 1;
-  for (size_t i = 0; i + 1 < ranges.size(); i += 2) {
-    if (!RemoveRange(std::exchange(from, ranges[i + 1] + 1), ranges[i], slice)) return false;
-  }
-  if (!RemoveRange(from, UINT64_MAX, slice)) return false;
+  if (!RemoveOutside(ranges, /*writes=*/false)) return false;
   rest.config.storage = config_.storage;
   SetRest(std::move(rest));
   ConfigureLog();
@@ -329,32 +343,43 @@ bool ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& rang
   return true;
 }
 
-void ReplicaStore::DropBelow(uint64_t sequence) {
-  Slice slice(context_);
-  (void)RemoveRange(1, sequence, slice);  // or Complete() does the rest
+void ReplicaStore::KeepOnly(const std::vector<uint64_t>& ranges) {
+  (void)RemoveOutside(ranges, /*writes=*/true);  // or Complete() does the rest
   head_.totals = LogTotals::Of(log_->state());
 }
 
-bool ReplicaStore::RemoveRange(uint64_t from, uint64_t end, Slice& slice) {
+bool ReplicaStore::RemoveOutside(const std::vector<uint64_t>& ranges, bool writes) {
+  constexpr uint64_t kMarksMax = 65536;  // in memory
   const store::SubjectFilter all;
-  for (uint64_t at = log_->Next(all, from); at != 0 && at < end; at = log_->Next(all, at + 1)) {
-    if (!log_->Remove(at)) return false;
-    ++context_.steps;
-    slice.YieldIfUsed();
+  Slice slice(context_);
+  uint64_t removed = 0;
+  for (size_t i = 0; i <= ranges.size(); i += 2) {
+    const uint64_t end = i + 1 < ranges.size() ? ranges[i] : UINT64_MAX;
+    for (uint64_t at = i == 0 ? 0 : ranges[i - 1];
+         (at = log_->Next(all, at + 1)) != 0 && at < end;) {
+      if (!log_->Remove(at) || (writes && ++removed % kMarksMax == 0 && !Write())) return false;
+      ++context_.steps;
+      slice.YieldIfUsed();
+    }
   }
   return true;
 }
 
-std::vector<uint64_t> ReplicaStore::Ranges() const {
+std::vector<uint64_t> ReplicaStore::Ranges(uint64_t from, size_t count_max) const {
   const store::LogState& state = log_->state();
   if (state.messages == 0) return {};
   if (log_->removed() == 0) return {state.first_sequence, state.last_sequence};
   std::vector<uint64_t> ranges;
+  if (from > state.first_sequence) ranges = {state.first_sequence, from - 1};
   const store::SubjectFilter all;
   Slice slice(context_);
-  for (uint64_t at = log_->Next(all, 1); at != 0; at = log_->Next(all, at + 1)) {
+  for (uint64_t at = log_->Next(all, std::max<uint64_t>(from, 1)); at != 0;
+       at = log_->Next(all, at + 1)) {
     if (!ranges.empty() && ranges.back() + 1 == at) {
       ranges.back() = at;
+    } else if (ranges.size() / 2 == count_max) {
+      ranges.insert(ranges.end(), {at, state.last_sequence});
+      break;
     } else {
       ranges.insert(ranges.end(), {at, at});
     }

@@ -116,10 +116,11 @@ class ReplicaStore final : private EntryReader {
   /// they are malformed.
   bool AddCopied(std::string_view messages);
   bool Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
-  /// Before a copy: removes what later entries have removed. REQUIRES: has_expected_totals().
-  void DropBelow(uint64_t sequence);
-  /// The ranges of the messages that exist, for Complete().
-  std::vector<uint64_t> Ranges() const;
+  /// During a copy: removes what later entries have removed.
+  void KeepOnly(const std::vector<uint64_t>& ranges);
+  /// The ranges of the messages that exist. One range covers all before `from`, and one all behind
+  /// the first `count_max`.
+  std::vector<uint64_t> Ranges(uint64_t from = 0, size_t count_max = SIZE_MAX) const;
 
   /// The totals of the account count the log, except while a Stream does.
   void CountUsage(bool counts);
@@ -152,7 +153,8 @@ class ReplicaStore final : private EntryReader {
   void SetLog(std::shared_ptr<store::MessageLog> log);
   void ConfigureLog();
   void Reach(const LogTotals& totals);
-  bool RemoveRange(uint64_t from, uint64_t end, Slice& slice);
+  bool ApplyUnwritten();
+  bool RemoveOutside(const std::vector<uint64_t>& ranges, bool writes);
   void RebuildInMemory();
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.

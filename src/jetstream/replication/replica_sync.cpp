@@ -241,6 +241,8 @@ class ReplicaSync {
     }
     std::shared_ptr<store::MessageLog> log = stream.storage().shared_log();
     Leadership::Unload(strand_);
+    // Or it would rely on the journal for the writes whose sync has failed.
+    if (files != nullptr) log->LeaveJournal();
     strand_.SetReplica(std::make_unique<Replica>(
         cluster_, strand_,
         std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files),

@@ -1,12 +1,12 @@
 """Streams that outgrow the memory of their container."""
 import json
-import pathlib
 import resource
 
 import pytest
 
 from harness import Server, wait_for
 from memory_groups import memory_group_fixture, server_in  # noqa: F401
+from refused_files import SANITIZED
 from store_client import StoreClient
 
 
@@ -35,10 +35,9 @@ def test_publishers_get_an_error_and_an_operator_can_purge(server_command, memor
             wait_for(lambda: "error" not in operator.request("S.again").body, one.log)
 
 
+@pytest.mark.skipif(SANITIZED, reason="a sanitizer takes more than the limits of this test")
 @pytest.mark.parametrize("limits", [{resource.RLIMIT_DATA: 400 << 20}, {resource.RLIMIT_AS: 800 << 20}], ids=["d", "v"])
 def test_the_same_under_a_ulimit(server_command, limits):
-    if any(name in pathlib.Path(server_command[0]).read_bytes() for name in (b"__asan_init", b"__tsan_init")):
-        pytest.skip("a sanitizer takes more than the limits of this test")
     with Server(server_command, ["--shards", "1", "-js", "-sd", "{dir}"], limits=limits) as one, \
             StoreClient(one.port) as client:
         client.add_stream("S", storage="memory")

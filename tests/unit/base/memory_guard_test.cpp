@@ -28,7 +28,7 @@ TEST(MemoryGuard, LetsOneCallerMeasureInEachInterval) {
   EXPECT_TRUE(guard.IsDue(101));
 }
 
-TEST(MemoryGuard, AdmitsAFewClientsUntilMemoryIsCritical) {
+TEST(MemoryGuard, AdmitsAFewClientsWhileMemoryIsShort) {
   MemoryGuard guard;
   guard.SetLimit(1000);
   const auto admitted_at = [&](uint64_t used) {
@@ -43,8 +43,21 @@ TEST(MemoryGuard, AdmitsAFewClientsUntilMemoryIsCritical) {
   EXPECT_EQ(admitted_at(919), 4);
   EXPECT_TRUE(guard.AllowsSubscription(7));
   EXPECT_FALSE(guard.AllowsSubscription(8));
+  EXPECT_EQ(admitted_at(920), 32);
   EXPECT_EQ(admitted_at(920), 0);
-  EXPECT_FALSE(guard.AllowsSubscription(0));
+  EXPECT_TRUE(guard.AllowsSubscription(0));
+  EXPECT_FALSE(guard.AllowsSubscription(1));
+}
+
+TEST(MemoryGuard, CopiesShareTheRoomOfOneMeasurement) {
+  MemoryGuard guard;
+  guard.SetLimit(100'000'000);
+  guard.Judge(81'000'000);
+  EXPECT_EQ(guard.ReserveForCopy(600'000), 600'000U);
+  EXPECT_EQ(guard.ReserveForCopy(600'000), 400'000U);
+  EXPECT_EQ(guard.ReserveForCopy(1), std::nullopt);
+  guard.Judge(89'000'000);
+  EXPECT_EQ(guard.ReserveForCopy(1), 0U);
 }
 
 }  // namespace

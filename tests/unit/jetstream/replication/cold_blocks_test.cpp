@@ -64,6 +64,20 @@ TEST_F(ColdReplicas, ALeaderThatHasLostABlockPurgesNothingByGuess) {
   EXPECT_THAT(world_.log, testing::HasSubstr("is repaired"));
 }
 
+TEST_F(ColdReplicas, ARepairWaitsForMemory) {
+  Server& follower = Follower();
+  Stop(follower);
+  follower.disk->Remove(FirstBlock(follower));
+  follower.memory.SetLimit(1'000'000'000);
+  follower.memory.Judge(900'000'000);
+  follower.Start();
+  world_.Pass(20'000);
+  EXPECT_TRUE(follower.Find("S")->store().head().damaged);
+  follower.memory.Judge(0);
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 300U);
+}
+
 TEST_F(Scenario, ANewLeaderKnowsTheTtlsWithoutReadingOldBlocks) {
   Create(R"("num_replicas":3,"allow_msg_ttl":true)");
   for (int i = 0; i < 1000; ++i)
@@ -114,6 +128,65 @@ TEST_F(Scenario, ALeaderRefusesWhatAFollowerHasNoMemoryFor) {
   follower.Kill(true);
   EXPECT_TRUE(takes_one_at(90));
   EXPECT_EQ(Messages(), 2U);
+}
+
+class LargeBucket : public Scenario, public testing::WithParamInterface<std::string> {
+ protected:
+  void SetUp() override {
+    Create(R"("num_replicas":3,"max_msgs_per_subject":1,"storage":")" + GetParam() + "\"");
+    Put(0, 300);
+    world_.Pass(30'000);
+  }
+  void Put(int from, int end) {
+    for (; from < end; ++from) Publish(std::string(100, 'x'), "s." + std::to_string(from));
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Storages, LargeBucket, testing::Values("file", "memory"));
+
+TEST_P(LargeBucket, ARollbackCostsOnlyWhatItUndoes) {
+  Server& leader = Leader();
+  const auto log = leader.Find("S")->store().log();
+  const uint64_t read = leader.disk->read();
+  Isolate(leader);
+  for (const char* const key : {"s.0", "s.150", "s.new"})
+    world_.Request(IndexOf(leader), key, "lost", {}, 5000, [](const auto&) {});
+  ASSERT_TRUE(world_.Await([&] { return log->state().last_sequence == 303; }));
+  world_.Pass(15'000);
+  EXPECT_EQ(leader.Find("S")->store().log(), log);
+  EXPECT_EQ(log->Last("s.150"), 151U);
+  EXPECT_LT(leader.disk->read() - read, 5000U);
+  world_.Reconnect();
+  EXPECT_TRUE(BecomeEqual());
+}
+
+TEST_P(LargeBucket, AReplicaWithoutMemoryCopiesNothingAndDropsWhatHasGone) {
+  Server& follower = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  Isolate(follower);
+  world_.Pass(15'000);
+  // More than the leader keeps of its log.
+  for (int i = 0; i < 40; ++i) ASSERT_NE(Publish(std::string(1 << 20, 'x'), "s.100"), 0U);
+  Put(100, 200);
+  world_.Pass(15'000);
+  follower.memory.SetLimit(1'000'000'000);
+  follower.memory.Judge(900'000'000);
+  world_.Reconnect();
+  world_.Pass(15'000);
+  const store::LogState held = follower.Find("S")->store().log()->state();
+  EXPECT_EQ(held.last_sequence, 300U);
+  EXPECT_EQ(held.messages, 200U);
+  EXPECT_GT(Publish("the others go on"), 0U);
+  EXPECT_THAT(world_.log, testing::HasSubstr("cannot catch up"));
+  // Parts of the list say nothing against the messages outside of them.
+  const ReplicaStore& whole = Leader().Find("S")->store();
+  EXPECT_THAT(whole.Ranges(), testing::ElementsAre(1, 100, 201, 300, 341, 441));
+  EXPECT_THAT(whole.Ranges(0, 1), testing::ElementsAre(1, 100, 201, 441));
+  EXPECT_THAT(whole.Ranges(201, 2), testing::ElementsAre(1, 300, 341, 441));
+  follower.Kill(false);
+  follower.Start();
+  world_.Pass(5000);
+  follower.memory.Judge(0);
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("differs from")));
 }
 
 TEST_F(Scenario, ADurableOfAMemoryStreamCostsTheSameAmongMany) {
