@@ -141,7 +141,8 @@ void MetaGroup::Work() {
   if (may_save) ContinueCopy();
   const uint64_t unsaved =
       group_->applied().index - std::min(saved_index_, group_->applied().index);
-  if (may_save && (group_->wants_checkpoint() || engine_.timers.now() >= saves_by_ ||
+  if (may_save && (group_->wants_checkpoint() ||
+                   (has_unsaved_durables_ && engine_.timers.now() >= saves_durables_from_) ||
                    unsaved > std::max(kEntriesInCheckpoint, state_.streams().size()))) {
     Save();
   }
@@ -203,7 +204,10 @@ bool MetaGroup::Save() {
     save_took_ns_ = saved_at_ns_ - began_ns;
   }
   unsaved_bytes_ = 0;
-  saves_by_ = UINT64_MAX;
+  has_unsaved_durables_ = false;
+  // In a series of such changes, checkpoints take a tenth of the time.
+  saves_durables_from_ = engine_.timers.now() + static_cast<uint64_t>(std::clamp<int64_t>(
+                                                    10 * save_took_ns_ / kMillisecondNs, 0, 5000));
   saved_index_ = member.index;
   group_->Checkpointed(member.position());
   return true;
@@ -232,8 +236,7 @@ void MetaGroup::ApplyCommitted() {
       cluster_.syncs().ReportOnce({}, "JetStream cannot read an entry of the meta group");
     } else {
       // After a kill, 0.2.0 would find these only in a checkpoint.
-      if (constexpr uint64_t kSaveMs = 5000; !change.durables.empty())
-        saves_by_ = std::min(saves_by_, engine_.timers.now() + kSaveMs);
+      has_unsaved_durables_ |= !change.durables.empty();
       cluster_.shared_meta().Apply(std::move(change));
     }
   }

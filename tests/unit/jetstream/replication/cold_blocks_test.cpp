@@ -205,7 +205,6 @@ TEST_F(Scenario, ADurableOfAMemoryStreamCostsTheSameAmongMany) {
   world_.Ask("$JS.API.CONSUMER.DELETE.S.c99");
   world_.Pass(500);
   EXPECT_LT(world_.frame_bytes - before, 20'000U);
-  world_.Pass(6000);
   std::string checkpoint;  // which is all that 0.2.0 would understand
   json::Writer json(checkpoint);
   json.BeginObject();
