@@ -53,8 +53,9 @@ class EntryMatcher {
     Add(LogEntry::Of(block_.first, offset, bytes, message), SourceOf(message.subject));
   }
 
-  BlockEntries Finish() && {
-    if (!is_complete()) FillLost();
+  BlockEntries Finish(bool guesses) && {
+    result_.has_lost = !is_complete();
+    if (result_.has_lost && guesses) FillLost();
     return std::move(result_);
   }
 
@@ -62,9 +63,10 @@ class EntryMatcher {
   static constexpr uint64_t kBits = SequenceBitmap::kWordBits;
 
   struct Source {
-    uint32_t id = 0;    // 0: it has no message any more
-    SequenceSpan span;  // without messages: its sequences are in memory
-    size_t place = 0;   // in `result_.spans`
+    uint32_t id = 0;       // 0: it has no message any more
+    SequenceSpan span;     // without messages: its sequences are in memory
+    size_t place = 0;      // in `result_.spans`
+    bool is_wide = false;  // its span crosses blocks, and stays
   };
 
   Source SourceOf(std::string_view text) {
@@ -74,6 +76,8 @@ class EntryMatcher {
     if (const auto known = spans_.find(id); known != spans_.end()) return known->second;
     const SequenceSpan* const span = subjects_[id].SpanFrom(block_.first);
     if (span == nullptr || span->first > last_) return {.id = id, .span = {}};
+    if (span->first < block_.first || span->last() > last_)
+      return {.id = id, .span = {}, .is_wide = true};
     result_.spans.push_back({id, {}});
     result_.spans.back().sequences.reserve(span->messages);
     return spans_[id] = {id, *span, result_.spans.size() - 1};
@@ -89,7 +93,7 @@ class EntryMatcher {
     }
     const uint64_t sequence = block_.first + entry.sequence;
     if (source.span.messages == 0) {
-      if (subjects_[source.id].LastUpTo(sequence) != sequence) return;
+      if (!source.is_wide && subjects_[source.id].LastUpTo(sequence) != sequence) return;
     } else {
       std::vector<uint32_t>& sequences = result_.spans[source.place].sequences;
       if (sequences.size() == source.span.messages) return;
@@ -129,7 +133,6 @@ class EntryMatcher {
       std::ranges::sort(sequences);
     }
     ShareLostBytes();
-    result_.has_lost = true;
   }
 
   // The offsets stay in order, and lead to another message's record.
@@ -165,14 +168,14 @@ class EntryMatcher {
 }  // namespace
 
 std::optional<BlockEntries> ReadEntries(BlockFiles& files, const LogBlock& block,
-                                        const Subjects& subjects) {
+                                        const Subjects& subjects, bool guesses) {
   std::string text;
   if (block.summary_checksum != 0 && files.LoadSummary(block.first, text) &&
       BlockSummary::ChecksumOf(text) == block.summary_checksum) {
     if (const std::optional<BlockSummary> summary = BlockSummary::Read(text, files.seed())) {
       EntryMatcher matcher(block, subjects);
       matcher.AddSummary(*summary);
-      if (matcher.is_complete()) return std::move(matcher).Finish();
+      if (matcher.is_complete()) return std::move(matcher).Finish(guesses);
     }
   }
   if (!files.LoadIfPresent(block.first, block.written, text)) return std::nullopt;
@@ -185,7 +188,7 @@ std::optional<BlockEntries> ReadEntries(BlockFiles& files, const LogBlock& block
     (void)frame.Read(record, files.seed(), files.cipher());
     for (const StoredMessage& message : frame.messages()) matcher.AddMessage(offset, message);
   }
-  return std::move(matcher).Finish();
+  return std::move(matcher).Finish(guesses);
 }
 
 }  // namespace martlet::store

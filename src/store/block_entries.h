@@ -27,8 +27,9 @@ struct BlockEntries {
 };
 
 /// From the summary, or else from the block. It leaves all views of messages valid. On a fiber it
-/// yields. Nothing: the disk has refused, and says why.
+/// yields. Nothing: the disk has refused, and says why. Without `guesses`, lost messages
+/// count as removed ones. REQUIRES: with it, no wide span reaches the block.
 std::optional<BlockEntries> ReadEntries(BlockFiles& files, const LogBlock& block,
-                                        const Subjects& subjects);
+                                        const Subjects& subjects, bool guesses);
 
 }  // namespace martlet::store

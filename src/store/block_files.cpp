@@ -1,6 +1,7 @@
 #include "store/block_files.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <utility>
 
@@ -18,6 +19,8 @@ constexpr std::string_view kUnfinished = ".new";
 constexpr std::string_view kSummarySuffix = ".sum";
 // It ends like a summary, so that 0.2.0 removes these files too when it encrypts a store.
 constexpr std::string_view kSegmentSuffix = ".manifest.sum";
+constexpr std::string_view kSectionSuffix = ".section.sum";
+constexpr std::string_view kUnfinishedSection = ".section.new";
 
 }  // namespace
 
@@ -46,7 +49,9 @@ std::optional<BlockFiles::Names> BlockFiles::List() {
     if (block == 0 || read.ec != std::errc()) continue;
     if (std::string_view(read.ptr, end) == kSuffix) found.blocks.push_back(block);
     if (std::string_view(read.ptr, end) == kSegmentSuffix) found.segments.push_back(block);
+    if (std::string_view(read.ptr, end) == kSectionSuffix) found.sections.push_back(block);
   }
+  std::sort(found.sections.begin(), found.sections.end());
   std::sort(found.blocks.begin(), found.blocks.end());
   return found;
 }
@@ -94,6 +99,31 @@ bool BlockFiles::WriteSegment(uint64_t name, uint64_t offset, std::string_view b
 }
 
 bool BlockFiles::RemoveSegment(uint64_t name) { return disk_.Remove(PathOf(name, kSegmentSuffix)); }
+
+std::unique_ptr<File> BlockFiles::OpenSection(uint64_t first) {
+  return disk_.Open(PathOf(first, kSectionSuffix), Disk::Mode::kExisting);
+}
+
+std::unique_ptr<File> BlockFiles::BeginSection() {
+  return disk_.Open(PathOf(0, kUnfinishedSection), Disk::Mode::kNew);
+}
+
+// ext4 would write the whole file out in a rename that replaces another.
+bool BlockFiles::FinishSection(uint64_t first) {
+  return RemoveSection(first) &&
+         disk_.Rename(PathOf(0, kUnfinishedSection), PathOf(first, kSectionSuffix));
+}
+
+bool BlockFiles::AbandonSection() { return disk_.Remove(PathOf(0, kUnfinishedSection)); }
+
+bool BlockFiles::RemoveSection(uint64_t first) {
+  return disk_.Remove(PathOf(first, kSectionSuffix));
+}
+
+void BlockFiles::GiveUpSection(uint64_t first) {
+  if (RemoveSection(first))
+    disk_.SetError(PathOf(first, kSectionSuffix) + " is damaged; the next start rebuilds it", EIO);
+}
 
 bool BlockFiles::AllowFrames() {
   return allows_frames_ = allows_frames_ || RaiseFormat(disk_, Format::kEncoded);

@@ -34,6 +34,7 @@ class BlockFiles {
   struct Names {
     std::vector<uint64_t> blocks;    // their first sequences, in order
     std::vector<uint64_t> segments;  // of the Manifest
+    std::vector<uint64_t> sections;  // in order
   };
 
   /// `directory` exists. `seed` is unique to this log, so that another log's records inside a
@@ -73,6 +74,14 @@ class BlockFiles {
   bool LoadSegment(uint64_t name, std::string& text);
   bool WriteSegment(uint64_t name, uint64_t offset, std::string_view bytes, bool sync);
   bool RemoveSegment(uint64_t name);
+  /// The files of sections, by their first sequences. One at a time is unfinished.
+  std::unique_ptr<File> OpenSection(uint64_t first);
+  std::unique_ptr<File> BeginSection();
+  bool FinishSection(uint64_t first);
+  bool AbandonSection();
+  bool RemoveSection(uint64_t first);
+  /// Removes one that this run cannot do without, and makes that the disk's error.
+  void GiveUpSection(uint64_t first);
   /// Whether the disk can spare the space for such files.
   bool HasRoom(uint64_t bytes) { return disk_.FreeBytes() > bytes + 16 * block_bytes_; }
 

@@ -88,10 +88,12 @@ void BlockIndexer::IndexOld(size_t count_max, bool writes, uint64_t below) {
     if (blocks_[at].first >= below) break;
     passed_ = blocks_[at].first;
     Index(blocks_[at], writes);
+    sections_.OnOld(blocks_[at]);
   }
 }
 
 void BlockIndexer::FindOutdated(bool idle) {
+  sections_.FindOutdated(idle);
   if (!IsWorthPaging()) return;
   for (size_t at = 1; IsOld(at); ++at) {
     LogBlock& block = blocks_[at];
@@ -118,6 +120,7 @@ void BlockIndexer::Index(LogBlock& block, bool writes) {
 }
 
 void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
+  block.is_in_section = false;  // which may have an older TTL bound or summary
   // A small row spares a start more than it takes, unless the block is tiny.
   const uint64_t small_bytes = std::min<uint64_t>(block.live_bytes / 4, 1024);
   row.deadline_ns = index_.DeadlineOf(block);
@@ -125,9 +128,8 @@ void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
   if (text.size() > std::max(block.written / kBlockBytesForIndexByte, small_bytes)) return;
   // New blocks are stopped by a full disk, but the first start indexes a whole store.
   if (!block.is_summarized && !HasRoomForEachBlock(text.size())) return;
-  // A crash can take pages from a file and leave its version. A summary shows a sync.
   const bool lacks_summary = !block.is_summarized && block.summary_checksum == 0;
-  if ((lacks_summary || block.has_marks) && !files_.SyncOne(block.first)) return;
+  if (!block.is_durable() && !files_.SyncOne(block.first)) return;
   block.has_marks = false;
   if (lacks_summary && HasRoomForEachBlock(block.written / kBlockBytesForIndexByte)) {
     Summarize(block, /*for_row=*/true);

@@ -9,6 +9,7 @@
 #include "store/log_blocks.h"
 #include "store/log_index.h"
 #include "store/manifest.h"
+#include "store/section_indexer.h"
 
 namespace martlet::store {
 
@@ -23,6 +24,7 @@ class BlockIndexer {
       : files_(files), blocks_(blocks), index_(index), manifest_(files) {}
 
   Manifest& manifest() { return manifest_; }
+  SectionIndexer& sections() { return sections_; }
 
   /// REQUIRES: the block is full, and all up to its end is durable.
   void Summarize(LogBlock& block, bool for_row = false);
@@ -37,7 +39,7 @@ class BlockIndexer {
   void OnRewritten(const LogBlock& block) {
     if (IsOld(blocks_.BlockOf(block.first)) && IsWorthPaging()) outdated_.insert(block.first);
   }
-  bool has_outdated() const { return !outdated_.empty(); }
+  bool has_outdated() const { return !outdated_.empty() || sections_.is_urgent(); }
   void IndexOutdated();
 
  private:
@@ -51,6 +53,7 @@ class BlockIndexer {
   LogBlocks& blocks_;
   const LogIndex& index_;
   Manifest manifest_;
+  SectionIndexer sections_{files_, blocks_, index_, manifest_};
   uint64_t passed_ = 0;  // the last block that IndexOld() has seen
   std::set<uint64_t> outdated_;
 };

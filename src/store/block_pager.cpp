@@ -9,9 +9,19 @@
 
 namespace martlet::store {
 
+SectionPager& BlockPager::UseSections() {
+  if (sections_ == nullptr) sections_ = std::make_unique<SectionPager>(blocks_, subjects_);
+  return *sections_;
+}
+
 bool BlockPager::Load(LogBlock& block) {
   BlockFiles& files = *blocks_.files();
-  std::optional<BlockEntries> read = ReadEntries(files, block, subjects_);
+  Section* const section = FindSection(block.Next(0));
+  std::optional<BlockEntries> read = ReadEntries(files, block, subjects_, section == nullptr);
+  if (read && read->has_lost && section != nullptr) {
+    if (!sections_->UnfoldAll(*section)) return false;
+    read = ReadEntries(files, block, subjects_, /*guesses=*/true);
+  }
   if (read) {
     for (const auto& [id, sequences] : read->spans)
       subjects_.SetOf(id).Unfold(block.first, sequences);
@@ -23,6 +33,7 @@ bool BlockPager::Load(LogBlock& block) {
       block.damaged = true;
       repaired_ = block.first;
       ++repairs_;
+      if (sections_ != nullptr) sections_->OnAdded(block.first);  // by a guess
     }
     // The next search for waste then replaces the summary.
     if (!read->is_from_summary && std::exchange(block.summary_checksum, 0) != 0)
@@ -36,8 +47,12 @@ bool BlockPager::Load(LogBlock& block) {
 
 void BlockPager::PageOut(LogBlock& block, BlockRow row) {
   for (const BlockRow::Part& part : row.parts) {
-    if (part.is_span) subjects_.SetOf(part.id).Fold(row.SpanOf(part, block.first));
+    if (!part.is_span) continue;
+    const SequenceSpan span = row.SpanOf(part, block.first);
+    const SequenceSpan* const wide = subjects_[part.id].SpanFrom(span.first);
+    if (wide == nullptr || wide->first > span.last()) subjects_.SetOf(part.id).Fold(span);
   }
+  block.postings = row.postings();
   block.cold = std::make_unique<ColdBlock>(std::move(row.cold));
   block.FreeEntries();
   if (block.has_removals && block.evictions < kEvictionsMax) ++block.evictions;
@@ -102,6 +117,7 @@ void BlockPager::DropFirst(size_t count, uint64_t used_up_to) {
 }
 
 void BlockPager::DropCache(bool spares_readers) {
+  if (sections_ != nullptr) sections_->CloseFiles();
   SortByUse();
   DropFirst(spares_readers ? SpareBlocks() : SIZE_MAX, uses_);
 }

@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/memory_guard.h"
 #include "store/block_row.h"
 #include "store/log_blocks.h"
+#include "store/section_pager.h"
 #include "store/subjects.h"
 
 namespace martlet::store {
@@ -51,6 +53,18 @@ class BlockPager {
   /// Whether the block is cold, or a PageIn() of others may make it so.
   bool IsPaged(const LogBlock& block) const;
 
+  /// Null until the log has a section.
+  SectionPager* sections() const { return sections_.get(); }
+  SectionPager& UseSections();
+  /// See SectionPager.
+  Section* FindSection(uint64_t sequence) const {
+    return sections_ == nullptr ? nullptr : sections_->Find(sequence);
+  }
+  uint64_t unfolds() const { return sections_ == nullptr ? 0 : sections_->unfolds(); }
+  bool Unfold(const Subject& subject, uint64_t sequence) {
+    return sections_ == nullptr || sections_->Unfold(subject, sequence);
+  }
+
   bool has_cached() const { return !cached_.empty(); }
   /// About what DropCache(true) would free.
   size_t CachedBytes() const;
@@ -83,6 +97,7 @@ class BlockPager {
   LogBlocks& blocks_;
   Subjects& subjects_;
   const base::MemoryGuard* memory_ = nullptr;
+  std::unique_ptr<SectionPager> sections_;
   std::vector<uint64_t> cached_;
   uint64_t uses_ = 0;
   uint64_t checked_at_ = 0;  // by DropUnused()

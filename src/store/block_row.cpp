@@ -7,6 +7,7 @@
 
 #include "base/shrink.h"
 #include "base/varint.h"
+#include "store/varint_reader.h"
 
 namespace martlet::store {
 namespace {
@@ -28,11 +29,11 @@ ColdBlock DescribeCold(const LogBlock& block, size_t block_bytes) {
   return cold;
 }
 
-class RowReader {
+class RowReader : private VarintReader {
  public:
-  explicit RowReader(std::string_view text) : text_(text) {}
+  using VarintReader::VarintReader;
 
-  bool Read(BlockRow& row) {
+  bool Read(BlockRow& row, bool has_parts) {
     row.written = Take32();
     row.live_bytes = Take();
     row.saved_bytes = static_cast<int64_t>(Take());
@@ -40,82 +41,72 @@ class RowReader {
     row.summary_checksum = Take32();
     row.packed = Take(1) != 0;
     ReadCold(row.cold);
-    if (!is_valid_ || row.messages == 0 || row.cold.live.CountFrom(0) != row.messages) return false;
-    row.parts.resize(Take(text_.size()));
-    uint64_t messages = 0;
+    if (!is_valid() || row.messages == 0 || row.cold.live.CountFrom(0) != row.messages)
+      return false;
+    row.parts.resize(TakeCount());
+    uint64_t messages = has_parts ? 0 : row.messages;
     for (BlockRow::Part& part : row.parts) {
       if (!ReadPart(row, part)) return false;
       messages += part.messages;
     }
-    if (!text_.empty()) row.deadline_ns = static_cast<int64_t>(Take(INT64_MAX));
-    return is_valid_ && text_.empty() && messages == row.messages &&
+    if (!rest().empty()) row.deadline_ns = static_cast<int64_t>(Take(INT64_MAX));
+    return is_valid() && rest().empty() && messages == row.messages &&
            row.cold.with_headers <= messages && row.live_bytes > messages * RecordBytes({}, {}, {});
   }
 
  private:
-  uint64_t Take(uint64_t max = UINT64_MAX) {
-    uint64_t number = 0;
-    is_valid_ &= base::TakeUvarint(text_, number) && number <= max;
-    return is_valid_ ? number : 0;
-  }
-  uint32_t Take32(uint32_t base = 0) {
-    return base + static_cast<uint32_t>(Take(UINT32_MAX - base));
-  }
-
   void ReadCold(ColdBlock& cold) {
     cold.spacing = Take32();
     cold.with_headers = Take32();
-    cold.live.runs.resize(Take(text_.size()));
+    cold.live.runs.resize(TakeCount());
     uint32_t end = 0;
     for (SequenceBitmap::Run& run : cold.live.runs) {
       run.begin = Take32(end);
       run.end = end = Take32(run.begin);
       run.bits = Take();
-      is_valid_ &=
-          run.bits != 0 && end > run.begin && end - 1 <= UINT32_MAX / SequenceBitmap::kWordBits;
+      Require(run.bits != 0 && end > run.begin &&
+              end - 1 <= UINT32_MAX / SequenceBitmap::kWordBits);
     }
-    cold.points.resize(Take(text_.size()));
+    cold.points.resize(TakeCount());
     ColdBlock::SeekPoint before;
     for (ColdBlock::SeekPoint& point : cold.points)
       point = before = {Take32(before.sequence), Take32(before.offset)};
   }
 
   bool ReadPart(BlockRow& row, BlockRow::Part& part) {
-    const size_t bytes = Take();
-    if (bytes == 0 || bytes > text_.size()) return false;
-    part.subject = text_.substr(0, bytes);
-    text_.remove_prefix(bytes);
+    part.subject = TakeText();
+    if (part.subject.empty()) return false;
     const uint32_t tagged = Take32();
     part.messages = tagged >> 1U;
     part.is_span = (tagged & 1U) != 0;
     part.begin = static_cast<uint32_t>(row.sequences.size());
     const uint32_t listed = part.is_span ? 2 : part.messages;
-    for (uint32_t at = 0; at < listed && is_valid_; ++at) {
+    for (uint32_t at = 0; at < listed && is_valid(); ++at) {
       const uint32_t sequence = Take32(at == 0 ? 0 : row.sequences.back());
-      is_valid_ &= (at == 0 || sequence > row.sequences.back()) && row.cold.live.Has(sequence);
+      Require((at == 0 || sequence > row.sequences.back()) && row.cold.live.Has(sequence));
       row.sequences.push_back(sequence);
     }
-    return is_valid_ && listed > 0 && part.messages >= listed;
+    return is_valid() && listed > 0 && part.messages >= listed;
   }
-
-  std::string_view text_;
-  bool is_valid_ = true;
 };
 
 }  // namespace
 
+BlockRow BlockRow::WithoutParts(const LogBlock& block, size_t block_bytes) {
+  return {.written = block.written,
+          .live_bytes = block.live_bytes,
+          .saved_bytes = block.saved_bytes,
+          .messages = block.messages,
+          .summary_checksum = block.summary_checksum,
+          .packed = block.packed,
+          .cold = block.cold != nullptr ? *block.cold : DescribeCold(block, block_bytes),
+          .parts = {},
+          .sequences = {}};
+}
+
 BlockRow BlockRow::Of(const LogBlock& block, const Subjects& subjects, size_t block_bytes) {
-  // A rarer subject keeps its sequences, or its reader would load a block for every few messages.
-  const size_t span_min = std::clamp<size_t>(block_bytes / kPageBytes, 3, 16);
-  BlockRow row = {.written = block.written,
-                  .live_bytes = block.live_bytes,
-                  .saved_bytes = block.saved_bytes,
-                  .messages = block.messages,
-                  .summary_checksum = block.summary_checksum,
-                  .packed = block.packed,
-                  .cold = DescribeCold(block, block_bytes),
-                  .parts = {},
-                  .sequences = {}};
+  const size_t span_min = SpanMin(block_bytes);
+  BlockRow row = WithoutParts(block, block_bytes);
   absl::flat_hash_map<uint32_t, uint32_t> places;  // of parts, by the ids of their subjects
   std::vector<uint32_t> part_of(block.entries.size());
   uint32_t place = 0;
@@ -179,9 +170,9 @@ std::string BlockRow::Write() const {
   return text;
 }
 
-std::optional<BlockRow> BlockRow::Read(std::string_view text) {
+std::optional<BlockRow> BlockRow::Read(std::string_view text, bool has_parts) {
   BlockRow row;
-  if (!RowReader(text).Read(row)) return std::nullopt;
+  if (!RowReader(text).Read(row, has_parts)) return std::nullopt;
   return row;
 }
 

@@ -1,6 +1,7 @@
 // Describes a full block by its subjects, without an entry for each message. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -37,6 +38,12 @@ struct BlockRow {
   std::vector<uint32_t> sequences;
   int64_t deadline_ns = 0;  // see LogDeadlines::BoundOf(); 0: unknown
 
+  /// A rarer subject keeps its sequences, or its reader would load a block for every few messages.
+  static size_t SpanMin(size_t block_bytes) {
+    return std::clamp<size_t>(block_bytes / kPageBytes, 3, 16);
+  }
+  /// For a section, which has the subjects.
+  static BlockRow WithoutParts(const LogBlock& block, size_t block_bytes);
   /// REQUIRES: the block has its entries.
   static BlockRow Of(const LogBlock& block, const Subjects& subjects, size_t block_bytes);
   std::span<const uint32_t> SequencesOf(const Part& part) const {
@@ -47,9 +54,14 @@ struct BlockRow {
             part.messages};
   }
 
+  uint32_t postings() const {
+    return static_cast<uint32_t>(std::ssize(sequences) -
+                                 std::ranges::count_if(parts, &Part::is_span));
+  }
+
   std::string Write() const;
   /// Borrows from `text`. Nothing: it is malformed, or contradicts itself.
-  static std::optional<BlockRow> Read(std::string_view text);
+  static std::optional<BlockRow> Read(std::string_view text, bool has_parts = true);
 };
 
 }  // namespace martlet::store

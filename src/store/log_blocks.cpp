@@ -276,7 +276,7 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   block.FreeRecords();
   block.summary_checksum = 0;
   block.first_mark.clear();
-  block.is_indexed = block.is_summarized = false;
+  block.is_indexed = block.is_summarized = block.is_in_section = false;
   block.damaged |= damaged;
   block.packed = packer.has_value();
   const bool has_frames = block.packed || files_->cipher() != nullptr;

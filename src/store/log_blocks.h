@@ -54,6 +54,7 @@ struct LogBlock {
   uint64_t used_at = 0;     // by the clock of the BlockPager
   uint32_t messages = 0;
   uint32_t summary_checksum = 0;  // 0: this version of the file has no summary
+  uint32_t postings = 0;          // sequences and spans that its subjects had when it was last cold
   bool has_file = false;
   bool changed = false;        // since the last commit
   bool lasting = false;        // and one of the changes must be durable
@@ -63,11 +64,16 @@ struct LogBlock {
   bool is_summarized = false;  // in this run, if that was worth it; so it is durable
   bool is_indexed = false;     // the BlockIndexer has seen it as it is
   bool has_row = false;        // so it was durable then
+  bool is_in_section = false;  // the SectionIndexer has seen it as it is
   uint8_t quiet_rounds = 0;    // searches for outdated rows since its last removal
   uint8_t evictions = 0;       // after removals, up to BlockPager::kEvictionsMax
   bool has_removals = false;   // since it was paged in
 
   uint64_t bytes() const { return begin + records.size(); }
+  /// Of a full block. A crash can take pages from a file and leave its version.
+  bool is_durable() const {
+    return !has_marks && (is_summarized || summary_checksum != 0 || has_row);
+  }
   /// All records of a block in memory.
   std::string_view text() const { return mapped != nullptr ? mapped->view() : records; }
   void Map(std::unique_ptr<MappedBytes> bytes) {

@@ -367,13 +367,17 @@ bool LogCommitter::TidyUp() {
   constexpr size_t kBacklogMax = 40;
   IndexSynced(files_->has_journal() || indexer_->backlog() > kBacklogMax ? filled + 1 : 1);
   if (unscrubbed_.empty() && sparse_.empty()) indexer_->IndexOutdated();
-  if (blocks_.doomed() > 0) indexer_->manifest().DropUnused(blocks_);
+  if (blocks_.doomed() > 0) {
+    indexer_->manifest().DropUnused(blocks_);
+    indexer_->sections().DropUnused();
+  }
   return blocks_.RemoveDoomed();
 }
 
 // A row would hide the mark of a pending erasure from the next start.
 void LogCommitter::IndexSynced(size_t count_max) {
   indexer_->IndexOld(count_max, unscrubbed_.empty(), full_.empty() ? UINT64_MAX : full_.front());
+  while (count_max-- > 0 && unscrubbed_.empty() && indexer_->sections().Work()) continue;
 }
 
 // A failure is none of the commit: a block with a bad sector would stop all writing for good.
@@ -381,7 +385,7 @@ void LogCommitter::Scrub() {
   const StoredMessage end = {.sequence = state().last_sequence, .time_ns = state().last_time_ns};
   for (const uint64_t first : std::exchange(unscrubbed_, {})) {
     LogBlock* const block = blocks_.Find(first);
-    const bool done = indexer_->manifest().Erase(first) &&
+    const bool done = indexer_->manifest().Erase(first) && indexer_->sections().Erase(first) &&
                       (block == nullptr ? files_->Erase(first)
                                         : !block->changed && index_.pager().PageIn(*block) &&
                                               blocks_.Scrub(*block, end));

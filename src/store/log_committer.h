@@ -61,7 +61,8 @@ class LogCommitter {
   /// such as the new value of a key.
   void RequireJournal() { needs_journal_ = true; }
   /// The block must not keep the bytes of removed messages beyond the next commit.
-  void RequireScrub(const LogBlock& block) {
+  void RequireScrub(const LogBlock& block, bool with_section = true) {
+    if (with_section) indexer_->sections().PlanErasure(block.first);
     unscrubbed_.insert(block.first);
     scrub_due_ = true;
   }

@@ -37,11 +37,13 @@ uint64_t CountInOnePass(const MessageLog& log, const std::vector<CountRequest*>&
   std::vector<const Subject*> counted(requests.size());  // the filters of a request may overlap
   uint64_t steps = subjects.size();
   base::YieldEvery pace(kCountsAtOnce);
+  bool is_readable = true;
   const auto count = [&](const Subject& one, const Group& group) {
     for (const size_t at : group) {
       CountRequest& request = *requests[at];
       if (request.from > one.last()) break;
-      if (std::exchange(counted[at], &one) != &one) request.count += one.CountFrom(rest_from[at]);
+      if (std::exchange(counted[at], &one) != &one)
+        request.count += log.CountOf(one, rest_from[at], is_readable);
       ++steps;
       pace.Step();
     }

@@ -61,6 +61,8 @@ void LogIndex::AddCold(LogBlock& block, BlockRow row) {
   block.messages = row.messages;
   block.summary_checksum = row.summary_checksum;
   block.packed = row.packed;
+  block.postings = row.postings();
+  block.is_in_section = row.parts.empty();
   block.is_indexed = block.has_row = true;
   if (state_.messages == 0) state_.first_sequence = block.Next(0);
   state_.last_sequence = block.Previous(UINT64_MAX);
@@ -75,11 +77,12 @@ void LogIndex::AddCold(LogBlock& block, BlockRow row) {
 // Returns the block that had the message, or null.
 LogBlock* LogIndex::Erase(uint64_t sequence) {
   const Found found = FindEntry(sequence);
-  if (found.entry == nullptr) return nullptr;
+  if (found.entry == nullptr || !pager_.Unfold(subjects_[found.entry->subject >> 1U], sequence))
+    return nullptr;
   LogBlock& block = *found.block;
   LogEntry& removed = *found.entry;
   block.has_marks = block.has_removals = true;
-  block.is_indexed = false;
+  block.is_indexed = block.is_in_section = false;
   block.quiet_rounds = 0;
   subjects_.RemoveMessage(removed.subject >> 1U, sequence);
   state_.bytes -= CountedBytes(removed);
@@ -105,9 +108,15 @@ bool LogIndex::Restore(uint64_t sequence) {
   if (block.first + entry.sequence != sequence || entry.subject != 0 ||
       !blocks_.Read(block, entry, message))
     return false;
+  if (SectionPager* const sections = pager_.sections()) {
+    const Subject* const subject = subjects_.Find(message.subject);
+    if (subject != nullptr && !sections->Unfold(*subject, sequence)) return false;
+    sections->OnAdded(sequence);
+  }
+  const SequenceSpan posting = {sequence, 0, 1};
   const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
   entry = LogEntry::Of(block.first, entry.offset, bytes, message);
-  entry.subject |= subjects_.InsertMessage(message.subject, sequence) << 1U;
+  entry.subject |= subjects_.Insert(message.subject, {&posting, 1}) << 1U;
   ++block.messages;
   block.live_bytes += entry.bytes;
   ++state_.messages;
@@ -189,6 +198,13 @@ bool LogIndex::HasHeaders(uint64_t sequence) const {
 const Subject* LogIndex::SubjectOf(uint64_t sequence) const {
   const LogEntry* const entry = FindEntry(sequence).entry;
   return entry == nullptr ? nullptr : &subjects_[entry->subject >> 1U];
+}
+
+const Subject* LogIndex::PrepareRemoval(uint64_t sequence) const {
+  const Subject* const subject = SubjectOf(sequence);
+  if (subject == nullptr || pager_.sections() == nullptr) return subject;
+  pager_.sections()->Pin(*subject);
+  return pager_.Unfold(*subject, sequence) ? subject : nullptr;
 }
 
 int64_t LogIndex::FirstTime() const {

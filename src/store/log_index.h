@@ -71,6 +71,10 @@ class LogIndex {
   void AddToSubject(LogBlock& block, LogEntry entry, int64_t time_ns);
   /// While it loads: enters all messages of the last block, which is empty and becomes cold.
   void AddCold(LogBlock& block, BlockRow row);
+  /// The messages of a subject in such blocks, if their rows have no parts. See Subjects::Insert().
+  uint32_t AddPostings(std::string_view subject, const Postings& postings) {
+    return subjects_.Insert(subject, postings);
+  }
   /// False if there is no such message, or after a read error. Calls `removed_from` with its block,
   /// which may be dropped right afterwards.
   template <class RemovedFrom>
@@ -115,6 +119,7 @@ class LogIndex {
   bool Read(uint64_t sequence, StoredMessage& message) const;
   bool HasHeaders(uint64_t sequence) const;
   const Subject* SubjectOf(uint64_t sequence) const;
+  const Subject* PrepareRemoval(uint64_t sequence) const;
   int64_t FirstTime() const;
   bool knows_first_time() const { return state_.messages == 0 || timed_ == state_.first_sequence; }
   int64_t known_first_time() const { return state_.messages == 0 ? 0 : first_time_ns_; }

@@ -10,6 +10,7 @@
 #include "store/block_summary.h"
 #include "store/frame.h"
 #include "store/record.h"
+#include "store/section_loader.h"
 
 namespace martlet::store {
 namespace {
@@ -31,12 +32,13 @@ uint64_t RecordsAtMost(std::string_view damaged, uint64_t next) {
 class LogRecovery {
  public:
   LogRecovery(BlockFiles& files, LogBlocks& blocks, LogIndex& index, BlockIndexer& indexer,
-              bool keeps_order)
+              bool keeps_order, size_t scratch_bytes)
       : files_(files),
         blocks_(blocks),
         index_(index),
         indexer_(indexer),
-        keeps_order_(keeps_order) {}
+        keeps_order_(keeps_order),
+        scratch_bytes_(scratch_bytes) {}
 
   RecoveredLog Run() &&;
 
@@ -49,10 +51,11 @@ class LogRecovery {
 
   const LogState& state() const { return index_.state(); }
   bool LoadAll();
+  void WriteSections(size_t spare_bytes);
   bool SyncTail();
   void SkipLostEnd();
   LogBlock& AddLoaded(uint64_t first);
-  bool LoadRow(uint64_t first, bool is_last);
+  bool LoadRow(uint64_t first, bool is_last, SectionLoader& sections);
   bool LoadSummarized(uint64_t first, std::string& text);
   void LoadEntries(LogBlock& block, const BlockSummary& summary);
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
@@ -67,6 +70,7 @@ class LogRecovery {
   LogIndex& index_;
   BlockIndexer& indexer_;
   const bool keeps_order_;
+  const size_t scratch_bytes_;
   RecoveredLog found_;
   Frame frame_;
   std::vector<Batch> batches_;  // of the present block
@@ -74,7 +78,9 @@ class LogRecovery {
 };
 
 RecoveredLog LogRecovery::Run() && {
+  index_.BeginLoad(scratch_bytes_);
   found_.report.unreadable = !LoadAll();
+  index_.EndLoad();
   return std::move(found_);
 }
 
@@ -83,8 +89,11 @@ bool LogRecovery::LoadAll() {
   if (!names) return false;
   indexer_.manifest().BeginLoad(*names);
   std::string text;
+  SectionLoader sections(files_, index_, *names);
   for (const uint64_t first : names->blocks) {
-    if (!LoadRow(first, first == names->blocks.back()) && !LoadSummarized(first, text)) {
+    if (!sections.Reach(first)) return false;
+    if (!sections.is_inside()) WriteSections(scratch_bytes_);
+    if (!LoadRow(first, first == names->blocks.back(), sections) && !LoadSummarized(first, text)) {
       if (!files_.Load(first, text)) return false;
       LoadRecords(AddLoaded(first), 0, text);
     }
@@ -94,11 +103,24 @@ bool LogRecovery::LoadAll() {
       indexer_.IndexOld(SIZE_MAX, !found_.torn && found_.unerased.empty());
   }
   (void)indexer_.manifest().Take(UINT64_MAX);
+  if (!sections.Reach(UINT64_MAX)) return false;
+  WriteSections(0);
   const std::optional<uint64_t> reached = files_.LoadReached();
   if (!reached) return false;
   found_.reached = *reached;
   SkipLostEnd();
   return SyncTail();
+}
+
+// For a store without them. It needs the subjects in order, which slows the rest of the start down.
+void LogRecovery::WriteSections(size_t spare_bytes) {
+  constexpr size_t kPostingBytes = 16;  // with spare capacity, and room for the subjects
+  SectionIndexer& sections = indexer_.sections();
+  if (found_.torn || !found_.unerased.empty() ||
+      sections.backlog() < std::max(sections.FullPostings(), spare_bytes / kPostingBytes))
+    return;
+  index_.EndLoad();
+  while (sections.Work()) continue;
 }
 
 // Consumers are about to see what a killed process has written and not synced. A replica, which has
@@ -137,10 +159,11 @@ LogBlock& LogRecovery::AddLoaded(uint64_t first) {
   return block;
 }
 
-bool LogRecovery::LoadRow(uint64_t first, bool is_last) {
+bool LogRecovery::LoadRow(uint64_t first, bool is_last, SectionLoader& sections) {
   const std::string text = indexer_.manifest().Take(first);
   if (is_last || first <= state().last_sequence || !index_.pager().is_enabled()) return false;
-  std::optional<BlockRow> row = BlockRow::Read(text);
+  std::optional<BlockRow> row = sections.TakeRow(first);
+  if (!row) row = BlockRow::Read(text);
   if (!row) return false;
   index_.AddCold(AddLoaded(first), *std::move(row));
   found_.torn.reset();  // it was written after a sync
@@ -314,8 +337,8 @@ void LoadReport::AddLost(uint64_t first, uint64_t count) {
 }
 
 RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index,
-                        BlockIndexer& indexer, bool keeps_order) {
-  return LogRecovery(files, blocks, index, indexer, keeps_order).Run();
+                        BlockIndexer& indexer, bool keeps_order, size_t scratch_bytes) {
+  return LogRecovery(files, blocks, index, indexer, keeps_order, scratch_bytes).Run();
 }
 
 }  // namespace martlet::store

@@ -46,6 +46,6 @@ struct RecoveredLog {
 /// been assigned stays used up. An I/O error is not damage: it ends the recovery.
 /// Old blocks come from the manifest, or are added to it. `keeps_order`: see MessageLog.
 RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index,
-                        BlockIndexer& indexer, bool keeps_order);
+                        BlockIndexer& indexer, bool keeps_order, size_t scratch_bytes);
 
 }  // namespace martlet::store

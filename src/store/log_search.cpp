@@ -16,12 +16,27 @@ constexpr uint64_t kBudgetGrowth = 4;
 constexpr size_t kMessagesAtOnce = 16384;
 constexpr size_t kComparisonsAtOnce = 262144;
 
+bool DividesSpan(const Subject& subject, uint64_t from) {
+  const SequenceSpan* const span = subject.SpanFrom(from);
+  return span != nullptr && span->first < from;
+}
+
 }  // namespace
 
 bool LogSearch::Resolve(const Subject& subject, uint64_t from) const {
-  const SequenceSpan* const span = subject.SpanFrom(from);
-  return span == nullptr || from <= span->first ||
-         index_.pager().PageIn(blocks_[blocks_.BlockOf(from)]);
+  if (!DividesSpan(subject, from)) return true;
+  return index_.pager().Unfold(subject, from) &&
+         (!DividesSpan(subject, from) || index_.pager().PageIn(blocks_[blocks_.BlockOf(from)]));
+}
+
+uint64_t LogSearch::CountOf(const Subject& subject, uint64_t from, bool& is_readable) const {
+  if (is_readable && DividesSpan(subject, from)) {
+    SectionPager* const sections = index_.pager().sections();
+    if (const auto count = sections == nullptr ? std::nullopt : sections->CountFrom(subject, from))
+      return *count;
+    is_readable = Resolve(subject, from);
+  }
+  return subject.CountFrom(from);
 }
 
 bool LogSearch::OpenForScan(LogBlock& block, uint64_t budget) const {
@@ -145,7 +160,8 @@ bool LogSearch::CollectBySubjects(const SubjectFilter& filter, uint64_t& from, s
   };
   uint64_t known_up_to = UINT64_MAX;
   const bool complete = VisitSubjects(filter, budget, [&](const Subject& subject) {
-    if (!Resolve(subject, from)) {
+    // Also a wide span that lies ahead, or each would end a pass of its own.
+    if (!index_.pager().Unfold(subject, from) || !Resolve(subject, from)) {
       known_up_to = 0;
     } else if (const uint64_t stopped = subject.ForEachFrom(from, offer); stopped != 0) {
       known_up_to = std::min(known_up_to, stopped);
@@ -235,8 +251,7 @@ uint64_t LogSearch::Count(const SubjectFilter& filter, uint64_t from) const {
     uint64_t rest = 0;
     bool is_readable = true;
     const auto add_subject = [&](const Subject& subject) {
-      is_readable = is_readable && Resolve(subject, from);
-      rest += subject.CountFrom(from);
+      rest += CountOf(subject, from, is_readable);
       return true;
     };
     if (VisitSubjects(filter, budget, add_subject)) return scanned + rest;

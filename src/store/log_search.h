@@ -34,11 +34,12 @@ class LogSearch {
   std::vector<uint64_t> LastOfEach(const SubjectFilter& filter, uint64_t up_to, size_t limit) const;
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const;
   uint64_t CountPaged(const SubjectFilter& filter, uint64_t& from) const;
+  uint64_t CountOf(const Subject& subject, uint64_t from, bool& is_readable) const;
   uint64_t FromTime(int64_t time_ns) const;
   uint64_t steps() const { return steps_; }
 
  private:
-  /// Pages in the block in which a bound before `from` would divide a span. False: a read error.
+  /// Unfolds the spans that a bound before `from` would divide. False: a read error.
   bool Resolve(const Subject& subject, uint64_t from) const;
   /// Whether the block has its entries now. With a small budget the subjects are tried first.
   bool OpenForScan(LogBlock& block, uint64_t budget) const;

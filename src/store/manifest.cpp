@@ -153,4 +153,10 @@ void Manifest::DropUnused(const LogBlocks& blocks) {
   }
 }
 
+void Manifest::DropBetween(uint64_t first, uint64_t end) {
+  for (auto at = segments_.lower_bound(first);
+       at != segments_.end() && at->second.last_block < end;)
+    at = files_.RemoveSegment(at->first) ? segments_.erase(at) : std::next(at);
+}
+
 }  // namespace martlet::store

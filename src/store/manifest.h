@@ -34,6 +34,8 @@ class Manifest {
   bool Erase(uint64_t block);
   /// Removes the segments whose blocks have all gone.
   void DropUnused(const LogBlocks& blocks);
+  /// The same for those whose blocks are all in that range.
+  void DropBetween(uint64_t first, uint64_t end);
 
  private:
   struct Segment {

@@ -30,9 +30,8 @@ MessageLog::MessageLog(std::unique_ptr<BlockFiles> files, uint64_t first)
       committer_(files_.get(), blocks_, index_) {}
 
 LoadReport MessageLog::Load(size_t scratch_bytes) {
-  index_.BeginLoad(scratch_bytes);
-  RecoveredLog found = RecoverLog(*files_, blocks_, index_, committer_.indexer(), keeps_order_);
-  index_.EndLoad();
+  RecoveredLog found =
+      RecoverLog(*files_, blocks_, index_, committer_.indexer(), keeps_order_, scratch_bytes);
   committer_.OnLoaded(found.reached);
   for (const uint64_t first : found.unerased) {
     if (const LogBlock* const block = blocks_.Find(first)) committer_.RequireScrub(*block);
@@ -165,7 +164,10 @@ bool MessageLog::CanRemove(std::string_view subject) const {
     if (next == 0) break;
     at = blocks_.BlockOf(next);
     if (blocks_[at].cold != nullptr) base::Fiber::Yield();
-    if (!index_.pager().PageIn(blocks_[at])) return false;
+    const Section* const section = pager().FindSection(next);
+    if (PrepareRemoval(next) == nullptr ||
+        (subject.empty() && section != nullptr && section->has_lost))
+      return false;
   }
   return true;
 }
@@ -206,9 +208,13 @@ std::vector<uint64_t> MessageLog::ScanDeadlines(int64_t now_ns, int64_t retry_ns
 }
 
 void MessageLog::PlanErasure(uint64_t sequence) {
-  if (files_ == nullptr || SubjectOf(sequence) == nullptr) return;
+  const Subject* const subject = files_ == nullptr ? nullptr : PrepareRemoval(sequence);
+  if (subject == nullptr) return;
   to_erase_ = sequence;
-  committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)]);
+  // A section has nothing of a message but its subject, which others may keep there anyway.
+  const Section* const section = pager().FindSection(sequence);
+  committer_.RequireScrub(blocks_[blocks_.BlockOf(sequence)],
+                          section == nullptr || section->MessagesOf(*subject) == 1);
 }
 
 void MessageLog::RemoveBelow(uint64_t sequence) {
@@ -257,6 +263,7 @@ bool MessageLog::CutBack() {
   if (!torn_) return true;
   const LogEnd end = *torn_;
   blocks_.ForgetFrame();
+  if (!committer_.indexer().sections().DropBehind(end.block)) return false;
   const SubjectFilter all;
   for (uint64_t at = Next(all, end.sequence + 1); at != 0; at = Next(all, end.sequence + 1)) {
     if (!index_.Remove(at)) return false;  // without a mark

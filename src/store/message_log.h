@@ -193,6 +193,8 @@ class MessageLog {
   }
   /// Null if there is no such message, or after a read error.
   const Subject* SubjectOf(uint64_t sequence) const { return index_.SubjectOf(sequence); }
+  /// The same, and it reads what Remove() needs, which then cannot fail.
+  const Subject* PrepareRemoval(uint64_t sequence) const { return index_.PrepareRemoval(sequence); }
   bool Has(uint64_t sequence) const { return index_.Has(sequence); }
   /// Whether the last Read() failed for a possibly temporary reason rather than damage.
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
@@ -233,9 +235,13 @@ class MessageLog {
     return search_.Count(filter, from);
   }
   /// Count() for the rest of a block that may be cold, behind which it moves `from`. From there on,
-  /// Subject::CountFrom() is exact.
+  /// CountOf() pages no block in.
   uint64_t CountPaged(const SubjectFilter& filter, uint64_t& from) const {
     return search_.CountPaged(filter, from);
+  }
+  /// Count() for one subject. A read error clears `is_readable`, without which it reads nothing.
+  uint64_t CountOf(const Subject& subject, uint64_t from, bool& is_readable) const {
+    return search_.CountOf(subject, from, is_readable);
   }
   /// The first message that is not older. If there is none, the sequence behind the last. After a
   /// read error it may be an older one.

@@ -32,8 +32,8 @@ void SequenceSet::Append(uint64_t sequence) {
 }
 
 void SequenceSet::Insert(uint64_t sequence) {
+  if (size_ == 0 || sequence > chunks_.back().last()) return Append(sequence);
   size_t at = ChunkFrom(sequence);
-  if (at == chunks_.size()) return Append(sequence);
   if (sequence < chunks_[at].base) {
     if (at > head_ && chunks_[at - 1].offsets.size() < kChunkMax &&
         sequence - chunks_[at - 1].base <= UINT32_MAX) {
@@ -88,6 +88,13 @@ void SequenceSet::Fold(const SequenceSpan& span) {
 
   if (folded_ == nullptr) folded_ = std::make_unique<Folded>();
   std::vector<SequenceSpan>& spans = folded_->spans;
+  if (!spans.empty() && spans.back().first >= span.first) {
+    const auto inside = std::ranges::lower_bound(spans, span.first, {}, &SequenceSpan::first);
+    auto behind = inside;
+    for (; behind != spans.end() && behind->first <= span.last(); ++behind)
+      folded_->messages -= behind->messages;
+    spans.erase(inside, behind);
+  }
   // They are most of what a large log takes.
   if (spans.size() == spans.capacity()) spans.reserve(spans.size() + spans.size() / 4 + 1);
   const bool is_last = spans.empty() || spans.back().first < span.first;
@@ -99,9 +106,10 @@ void SequenceSet::Fold(const SequenceSpan& span) {
 
 void SequenceSet::Unfold(uint64_t base, std::span<const uint32_t> sequences) {
   std::vector<SequenceSpan>& spans = folded_->spans;
-  spans.erase(spans.begin() + (SpanFrom(base) - spans.data()));
+  const SequenceSpan* const span = SpanFrom(base);
+  folded_->messages -= span->messages;
+  spans.erase(spans.begin() + (span - spans.data()));
   if (spans.size() < spans.capacity() / 4) base::ShrinkToFit(spans);
-  folded_->messages -= sequences.size();
   if (spans.empty()) folded_.reset();
 
   size_t at = ChunkFrom(base);
@@ -181,6 +189,35 @@ uint64_t SequenceSet::ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t
     }
   }
   return span != nullptr && each(end) ? end : 0;
+}
+
+bool SequenceSet::Has(const SequenceSpan& span) const {
+  const SequenceSpan* const first = SpanFrom(span.first);
+  const bool begins = first != nullptr && first->first <= span.first
+                          ? first->first == span.first
+                          : LastListedUpTo(span.first) == span.first;
+  return begins && LastUpTo(span.last()) == span.last() &&
+         (span.length == 0 || CountFrom(span.first) - CountFrom(span.last() + 1) == span.messages);
+}
+
+void SequenceSet::List(uint64_t from, uint64_t end, std::vector<SequenceSpan>& out) const {
+  const SequenceSpan* span = SpanFrom(from);
+  const SequenceSpan* const behind = span == nullptr ? nullptr : &folded_->spans.back() + 1;
+  const auto add_spans_below = [&](uint64_t bound) {
+    for (; span != behind && span->first < bound; ++span) {
+      if (span->first >= from) out.push_back(*span);
+    }
+  };
+  for (size_t at = ChunkFrom(from); at < chunks_.size() && chunks_[at].first() < end; ++at) {
+    const Chunk& chunk = chunks_[at];
+    for (size_t i = chunk.IndexFrom(from); i < chunk.offsets.size(); ++i) {
+      const uint64_t sequence = chunk.base + chunk.offsets[i];
+      if (sequence >= end) break;
+      add_spans_below(sequence);
+      out.emplace_back() = {sequence, 0, 1};
+    }
+  }
+  add_spans_below(end);
 }
 
 }  // namespace martlet::store

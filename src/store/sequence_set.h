@@ -13,13 +13,14 @@
 
 namespace martlet::store {
 
-/// Two or more sequences, of which only the ends are known.
+/// Sequences of which only the ends are known. In a set it has two or more.
 struct SequenceSpan {
   uint64_t first = 0;
   uint32_t length = 0;
   uint32_t messages = 0;
 
   uint64_t last() const { return first + length; }
+  friend bool operator==(const SequenceSpan&, const SequenceSpan&) = default;
 };
 
 /// A sorted set that mostly grows at its end, and shrinks anywhere. Queries return 0 for "none".
@@ -46,9 +47,9 @@ class SequenceSet {
   /// REQUIRES: it is in the set, and in no span.
   void Erase(uint64_t sequence);
 
-  /// Puts a span in the place of the sequences in its range, if there are any.
+  /// Puts a span in the place of the sequences and spans in its range, if there are any.
   void Fold(const SequenceSpan& span);
-  /// Replaces SpanFrom(base) by as many sequences, which are relative to `base`.
+  /// Replaces SpanFrom(base) by these sequences, which are relative to `base`.
   void Unfold(uint64_t base, std::span<const uint32_t> sequences);
   /// The first span that reaches the sequence, or null.
   const SequenceSpan* SpanFrom(uint64_t sequence) const;
@@ -59,6 +60,10 @@ class SequenceSet {
   /// In order, until `each` returns false. It also stops after the first sequence of a span, and
   /// then returns that.
   uint64_t ForEachFrom(uint64_t from, absl::FunctionRef<bool(uint64_t)> each) const;
+  /// Whether the span certainly tells the ends and the number of those in its range.
+  bool Has(const SequenceSpan& span) const;
+  /// Appends the sequences and spans that begin in the range, in order.
+  void List(uint64_t from, uint64_t end, std::vector<SequenceSpan>& out) const;
 
  private:
   static constexpr size_t kChunkMax = 256;

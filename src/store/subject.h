@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include <absl/functional/function_ref.h>
 
@@ -35,6 +36,15 @@ class [[gnu::packed]] Subject {
     if (many_) return held_.set->ForEachFrom(from, each);
     if (held_.only >= from) each(held_.only);
     return 0;
+  }
+  bool Has(const SequenceSpan& span) const {
+    return many_ ? held_.set->Has(span) : span == SequenceSpan{held_.only, 0, 1};
+  }
+  /// Replaces `out`.
+  void List(uint64_t from, uint64_t end, std::vector<SequenceSpan>& out) const {
+    out.clear();
+    if (many_) return held_.set->List(from, end, out);
+    if (from <= held_.only && held_.only < end) out.push_back({held_.only, 0, 1});
   }
 
  private:

@@ -61,9 +61,20 @@ uint32_t Subjects::AddMessage(std::string_view text, uint64_t sequence) {
   return id;
 }
 
-uint32_t Subjects::InsertMessage(std::string_view text, uint64_t sequence) {
+uint32_t Subjects::Insert(std::string_view text, std::span<const SequenceSpan> postings) {
   const uint32_t id = FindOrAdd(text);
-  pool_[id].messages() == 0 ? pool_.AddMessage(id, sequence) : pool_.SetOf(id).Insert(sequence);
+  if (postings.empty()) {
+    if (pool_[id].messages() > 0) return id;
+    RemoveMessage(id, 0);
+    return 0;
+  }
+  if (postings.size() == 1 && postings.front().messages == 1 && pool_[id].messages() == 0) {
+    pool_.AddMessage(id, postings.front().first);
+    return id;
+  }
+  SequenceSet& set = pool_.SetOf(id);
+  for (const SequenceSpan& one : postings)
+    one.messages == 1 ? set.Insert(one.first) : set.Fold(one);
   return id;
 }
 

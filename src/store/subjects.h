@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 
 #include <absl/container/btree_set.h>
@@ -41,8 +42,8 @@ class Subjects {
   uint32_t AddMessage(std::string_view text, uint64_t sequence);
   /// The same for a subject that has a message.
   void AddMessage(uint32_t id, uint64_t sequence) { pool_.AddMessage(id, sequence); }
-  /// The same for an older message, of a block that is not cold.
-  uint32_t InsertMessage(std::string_view text, uint64_t sequence);
+  /// The same for any messages and spans, none of them inside a span. 0: the subject has none.
+  uint32_t Insert(std::string_view text, std::span<const SequenceSpan> postings);
   /// The subject goes with its last message.
   void RemoveMessage(uint32_t id, uint64_t sequence);
   void Clear();

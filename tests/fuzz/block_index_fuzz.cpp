@@ -13,6 +13,7 @@
 #include "s2/crc32c.h"
 #include "store/block_row.h"
 #include "store/block_summary.h"
+#include "store/section_format.h"
 
 namespace martlet::store {
 namespace {
@@ -37,12 +38,26 @@ void CheckSummary(std::string_view rest, uint32_t form) {
   }
 }
 
+void CheckSection(std::string_view text) {
+  if (const std::optional<SectionHead> head = SectionHead::Read(text))
+    CHECK(SectionHead::Read(head->Write()));
+  Postings postings;
+  Postings again;
+  for (SectionEntry entry; entry.Take(text) && ReadPostings(entry.encoded, 1, postings);) {
+    std::string written;
+    SectionEntry::Append(entry.subject, entry.is_folded, postings, 1, written);
+    std::string_view rest = written;
+    CHECK(entry.Take(rest) && ReadPostings(entry.encoded, 1, again) && again == postings);
+  }
+}
+
 }  // namespace
 }  // namespace martlet::store
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view text = martlet::fuzz::Input(data, size).Rest();
   martlet::store::CheckRow(text);
+  martlet::store::CheckSection(text);
   for (const uint32_t form : {0U, 0x5A5A5A5AU}) martlet::store::CheckSummary(text, form);
   return 0;
 }

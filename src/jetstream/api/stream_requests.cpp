@@ -430,7 +430,8 @@ void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
       return answer.Fail({10057, "no message found", 500});
     }
   }
-  if (stream->log().SubjectOf(wanted.sequence) == nullptr && stream->log().Has(wanted.sequence))
+  if (stream->log().PrepareRemoval(wanted.sequence) == nullptr &&
+      stream->log().Has(wanted.sequence))
     return answer.Fail(stream->storage().ReadError());
   if (!wanted.no_erase) stream->Apply(op::Erase{wanted.sequence});
   if (!stream->Remove(wanted.sequence)) {

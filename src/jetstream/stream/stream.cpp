@@ -198,8 +198,17 @@ void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
   if (sequence > log_.state().last_sequence) Apply(op::SkipTo{sequence, time_ns});
 }
 
+static const store::Subject* PrepareRemoval(const store::MessageLog& log, uint64_t sequence,
+                                            Context& context) {
+  constexpr uint64_t kUnfoldSteps = 16;
+  const uint64_t unfolds = log.pager().unfolds();
+  const store::Subject* const subject = log.PrepareRemoval(sequence);
+  context.steps += (log.pager().unfolds() - unfolds) * kUnfoldSteps;
+  return subject;
+}
+
 bool Stream::Remove(uint64_t sequence, bool lasting) {
-  const store::Subject* const subject = log_.SubjectOf(sequence);
+  const store::Subject* const subject = PrepareRemoval(log_, sequence, context_);
   if (subject == nullptr) return false;
   consumers_.ForEachWanting(subject->text(), [&](Consumer& consumer) {
     consumer.OnRemoved(sequence, subject->text());
@@ -234,7 +243,7 @@ bool Stream::DropDamaged(uint64_t sequence) {
 }
 
 bool Stream::PurgeOne(uint64_t sequence) {
-  const store::Subject* const subject = log_.SubjectOf(sequence);
+  const store::Subject* const subject = PrepareRemoval(log_, sequence, context_);
   if (subject == nullptr) return false;
   consumers_.OnPurging(sequence, subject->text());
   Erase(sequence, subject->text(), true);

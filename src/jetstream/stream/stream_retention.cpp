@@ -62,14 +62,14 @@ class StreamRetention::SweepJob final : public StreamJob {
 
   bool Continue(const Slice& slice) override {
     const store::ReadCheck reads(owner_.log_);
-    const bool is_done = Sweep(slice);
+    const bool is_done = Sweep(slice, reads);
     if (reads.failed()) owner_.OnReadError();
     return is_done;
   }
   bool reads_consumers() const override { return true; }
 
  private:
-  bool Sweep(const Slice& slice) {
+  bool Sweep(const Slice& slice, const store::ReadCheck& reads) {
     constexpr size_t kBatch = 1024;
     const store::MessageLog& log = owner_.log_;
     std::vector<uint64_t> found;
@@ -86,6 +86,7 @@ class StreamRetention::SweepJob final : public StreamJob {
         if (owner_.config_.retention == Retention::kInterest ||
             owner_.consumers_.HasInterest(subject->text())) {
           owner_.OnAcknowledged(sequence);
+          if (reads.failed() && log.Has(sequence)) return true;
         }
         next_ = sequence + 1;
       }
@@ -155,9 +156,8 @@ void StreamRetention::OnReadError() {
 void StreamRetention::OnAcknowledged(uint64_t sequence) {
   if (config_.retention == Retention::kLimits) return;
   const store::Subject* const subject = log_.SubjectOf(sequence);
-  if (subject == nullptr && log_.Has(sequence)) OnReadError();
-  if (subject != nullptr && !consumers_.IsNeeded(sequence, subject->text()))
-    stream_.Remove(sequence, false);
+  if (subject != nullptr && consumers_.IsNeeded(sequence, subject->text())) return;
+  if ((subject == nullptr || !stream_.Remove(sequence, false)) && log_.Has(sequence)) OnReadError();
 }
 
 void StreamRetention::DropUnneeded(store::SubjectFilter filter, uint64_t from, uint64_t last) {

@@ -1,8 +1,10 @@
 """Blocks that a start knows only from the manifest, on a real file system."""
+import json
 import pathlib
 import shutil
 
 from old_blocks import CONFIG, OldBlocks
+from store_client import StoreClient
 
 
 def restart(one, meanwhile=lambda: None):
@@ -39,3 +41,24 @@ def test_a_start_needs_no_summaries_of_old_blocks_unless_the_store_was_copied(se
     restart(one, lambda: shutil.copytree(store.rename(store.with_name("original")), store))
     assert len(list(store.rglob("*[0-9].sum"))) >= 8
     stream.check()
+
+
+def test_rare_subjects_are_found_in_sections_after_a_purge_and_a_kill(server):
+    subjects, rounds = 10_000, 150
+    one = server(config=CONFIG)
+    batch = b"".join(b"PUB S.%d 0\r\n\r\n" % key for key in range(subjects))
+    with StoreClient(one.port) as client:
+        client.add_stream("S", allow_direct=True)
+        for _ in range(rounds):
+            client.send(batch)
+            client.count("S")
+        assert list(pathlib.Path(one.dir).rglob("*.section.sum"))
+        assert client.api("STREAM.PURGE.S", filter="S.7", seq=20 * subjects)["purged"] == 20
+    one.kill()
+    one.start()
+    with StoreClient(one.port) as client:
+        for key, asked, found in [(7, 10, 20), (8, 10, 10), (9999, 70, 70)]:
+            request = {"seq": asked * subjects + 1, "next_by_subj": f"S.{key}", "batch": 1}
+            first = client.request("$JS.API.DIRECT.GET.S", json.dumps(request))
+            assert f"Nats-Sequence: {found * subjects + key + 1}\r\n" in first.headers
+            assert f"Nats-Num-Pending: {rounds - found - 1}\r\n" in client.receive().headers
