@@ -4,8 +4,8 @@
 #include <atomic>
 #include <fstream>
 #include <sys/resource.h>
+#include <tuple>
 #include <unistd.h>
-#include <utility>
 
 #include "base/process_usage.h"
 
@@ -37,11 +37,15 @@ uint64_t UsedMemory(uint64_t limit_bytes) {
   constexpr uint64_t kStepBytes = uint64_t{64} << 20;
   // What was resident once can be used again, although it stays mapped.
   static std::atomic<uint64_t> most_resident;
+  // An upgrade moves memory streams into a file, but after a restart they must fit the heap.
+  static std::atomic<uint64_t> most_private;
   const MemorySizes sizes = MeasureMemory();
-  const uint64_t reusable = most_resident = std::max(most_resident.load(), sizes.resident);
+  most_resident = std::max(most_resident.load(), sizes.resident);
+  most_private = std::max(most_private.load(), sizes.resident - sizes.shared);
   uint64_t room = limit_bytes;
-  for (const auto& [resource, mapped] :
-       {std::pair(RLIMIT_AS, sizes.mapped), {RLIMIT_DATA, sizes.data}}) {
+  for (const auto& [resource, mapped, reusable] :
+       {std::tuple(RLIMIT_AS, sizes.mapped, most_resident.load()),
+        {RLIMIT_DATA, sizes.data, most_private.load()}}) {
     rlimit limit{};
     if (::getrlimit(resource, &limit) != 0 || limit.rlim_cur == 0) continue;
     const uint64_t taken = mapped - std::min(mapped, reusable) + kStepBytes;

@@ -13,11 +13,14 @@ MemorySizes MeasureMemory() {
   if (file == nullptr) return {};
   unsigned long long total = 0;
   unsigned long long resident = 0;
+  unsigned long long shared = 0;
   unsigned long long data = 0;
-  const int fields = std::fscanf(file, "%llu %llu %*u %*u %*u %llu", &total, &resident, &data);
+  const int fields =
+      std::fscanf(file, "%llu %llu %llu %*u %*u %llu", &total, &resident, &shared, &data);
   std::fclose(file);
   const auto page = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
-  return fields >= 2 ? MemorySizes{total * page, resident * page, data * page} : MemorySizes();
+  return fields >= 2 ? MemorySizes{total * page, resident * page, data * page, shared * page}
+                     : MemorySizes();
 }
 
 double CpuShare::Percent(uint64_t now_ns, uint64_t cpu_ns) {

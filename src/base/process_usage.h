@@ -12,7 +12,8 @@ uint64_t ResidentBytes();
 struct MemorySizes {
   uint64_t mapped = 0;
   uint64_t resident = 0;
-  uint64_t data = 0;  // private and writable
+  uint64_t data = 0;    // private and writable
+  uint64_t shared = 0;  // the resident pages of files
 };
 MemorySizes MeasureMemory();
 

@@ -25,6 +25,7 @@ class CopyReceiver : private ReplicaPart {
   ~CopyReceiver();
 
   bool is_copying() const { return copying_.has_value(); }
+  bool has_lacked_memory() const { return has_warned_; }
   /// Its place among those that wait for a slot.
   WorkList<Replica>::Entry& awaits_slot() { return awaits_copy_; }
   /// The store has this state, but its files do not yet.

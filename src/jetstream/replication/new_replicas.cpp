@@ -31,7 +31,7 @@ void NewReplicas::Review() {
     const Peer* const peer = assignment == nullptr ? nullptr : assignment->On(cluster_.self());
     const Replica* const replica = cluster_.replicas().Find(key);
     if (replica != nullptr && replica->group().needs_copy() && replica->files.failure().empty() &&
-        !LeaderName(cluster_, replica->group()).empty()) {
+        !replica->receiver.has_lacked_memory() && !LeaderName(cluster_, replica->group()).empty()) {
       deadline = NextDeadline();
     }
     const bool is_new = peer != nullptr && cluster_.engine().timers.now() < deadline &&

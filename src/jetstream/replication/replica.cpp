@@ -235,7 +235,7 @@ void Replica::Commit() {
   if (reads.TakeMisread()) strand_.outbox.Discard();
   if (!leads() && damage.RepairsGuesses()) strand_.outbox.Discard();
   if (leads()) leadership.Commit();
-  if (leads() && files.needs_clean_log()) leadership.Flush();
+  if (leads() && (files.needs_clean_log() || store_->is_undo_full())) leadership.Flush();
   if (!leads()) strand_.outbox.Open();
   if (!strand_.engine.closes) files.Keep();
 }

@@ -149,7 +149,10 @@ void ReplicaStore::OnOperation(const Operation& operation) {
     const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
     if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
   }
-  if (const auto* const remove = std::get_if<op::Remove>(&operation)) undo_.erase(remove->sequence);
+  if (const auto* const remove = std::get_if<op::Remove>(&operation)) {
+    if (const auto copy = undo_.extract(remove->sequence))
+      undo_bytes_ -= CountedBytes(copy.mapped().size());
+  }
   has_erased_ |= files_ != nullptr && std::holds_alternative<op::Erase>(operation);
   if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
                                                             : part_ == Part::kAllButLog) {
@@ -280,7 +283,11 @@ void ReplicaStore::KeepForUndo(uint64_t sequence) {
   if (files_ != nullptr || sequence > std::max(head_.totals.last_sequence, proposed_sequence_) ||
       !log_->Read(sequence, message))
     return;
-  store::AppendRecord(message, std::nullopt, undo_[sequence]);
+  std::string& copy = undo_[sequence];
+  copy.reserve(store::RecordBytes(message.subject, message.headers, message.body));
+  store::AppendRecord(message, std::nullopt, copy);
+  undo_bytes_ += CountedBytes(copy.size());
+  context_.steps += StepsFor(copy.size()) - 1;
 }
 
 bool ReplicaStore::RollBack() {
@@ -299,6 +306,7 @@ bool ReplicaStore::RollBack() {
   for (const auto& [sequence, record] : undo_) removed.push_back(sequence);
   if (!revert.To(head_.totals.last_sequence, head_.totals.last_time_ns, removed)) RebuildInMemory();
   undo_.clear();
+  undo_bytes_ = 0;
   (void)log_->FirstTime();
   return true;
 }

@@ -80,6 +80,8 @@ class ReplicaStore final : private EntryReader {
   bool has_uncommitted() const { return uncommitted_until_ != 0; }
   /// Whether the blocks cannot be written until it has none.
   bool needs_clean_log() const;
+  /// Whether its copies of removed messages take so much that the leader must wait for a commit.
+  bool is_undo_full() const { return undo_bytes_ > (size_t{6} << 20); }
   /// Whether an entry has erased a message from the files since the last call.
   bool TakeErased() { return std::exchange(has_erased_, false); }
 
@@ -193,6 +195,7 @@ class ReplicaStore final : private EntryReader {
   std::unique_ptr<Savepoint> savepoint_;
   // In memory: the records of the messages that uncommitted operations have removed.
   std::map<uint64_t, std::string> undo_;
+  size_t undo_bytes_ = 0;
   store::LogState counted_;
   size_t counted_consumers_ = 0;
   TierShare tier_share_;

@@ -189,6 +189,34 @@ TEST_P(LargeBucket, AReplicaWithoutMemoryCopiesNothingAndDropsWhatHasGone) {
   EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("differs from")));
 }
 
+TEST_F(Scenario, APurgeInMemoryCopiesFewMessagesBeforeItsCommit) {
+  Create(R"("num_replicas":3,"storage":"memory")");
+  for (int i = 0; i < 40; ++i) Publish(std::string(1 << 20, 'x'));
+  Server& leader = Leader();
+  Isolate(leader);
+  world_.Request(IndexOf(leader), "$JS.API.STREAM.PURGE.S", "", {}, 5000, [](const auto&) {});
+  world_.Pass(300);
+  EXPECT_THAT(leader.Find("S")->store().log()->state().messages,
+              testing::AllOf(testing::Ge(28U), testing::Lt(40U)));
+  world_.Pass(15'000);
+  world_.Reconnect();
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.PURGE.S").Number("purged"), 40U);
+}
+
+TEST_F(Scenario, ANewReplicaWithoutMemoryIsNotHealthy) {
+  Create(R"("num_replicas":1)");
+  Publish("x");
+  Server& added = Follower();
+  added.memory.SetLimit(1'000'000'000);
+  added.memory.Judge(900'000'000);
+  world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3)"));
+  world_.Pass(10'000);
+  EXPECT_NE(world_.Complaint(), "");
+  added.memory.Judge(0);
+  EXPECT_TRUE(BecomeEqual());
+}
+
 TEST_F(Scenario, ADurableOfAMemoryStreamCostsTheSameAmongMany) {
   Create(R"("num_replicas":3,"storage":"memory")");
   const auto put = [&](int number, const std::string& text) {
