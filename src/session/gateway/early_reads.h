@@ -6,6 +6,7 @@
 
 #include "base/timer_wheel.h"
 #include "delivery/link_directory.h"
+#include "delivery/message.h"
 #include "session/gateway/unmatched_messages.h"
 #include "session/vocabulary.h"
 
