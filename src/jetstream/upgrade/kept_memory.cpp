@@ -103,6 +103,7 @@ std::unique_ptr<KeptStream> KeptMemory::Take(const std::string& account, const s
 }
 
 size_t KeptMemory::MoveBlock(store::MessageLog& log, uint64_t& sequence) {
+  const base::ReturnPagesAtOnce at_once;  // near the memory limit, the next trim would be too late
   const size_t bytes = store::LogTransfer(log).MoveBlock(sequence, file_);
   NoteFreed(bytes);
   return bytes;
@@ -122,6 +123,7 @@ void KeptMemory::NoteFreed(size_t bytes) {
 
 KeptMemory::Progress KeptMemory::Write() {
   constexpr size_t kFrameCostBytes = size_t{16} << 10;  // so that empty streams end a slice too
+  const base::ReturnPagesAtOnce at_once;
   std::string frame;
   for (size_t bytes = 0; error_.empty() && !streams_->empty();
        bytes += frame.size() + kFrameCostBytes) {

@@ -30,6 +30,9 @@ def test_publishers_get_an_error_and_an_operator_can_purge(server_command, memor
         if storage == "file":
             one.kill()
             one.start()
+        else:
+            done = one.upgrade()
+            assert done.returncode == 0, done.stderr
         with StoreClient(one.port) as operator:
             assert operator.api("STREAM.PURGE.S")["purged"] == stored
             wait_for(lambda: "error" not in operator.request("S.again").body, one.log)
