@@ -191,4 +191,36 @@ std::optional<BlockEntries> ReadEntries(BlockFiles& files, const LogBlock& block
   return std::move(matcher).Finish(guesses);
 }
 
+std::optional<LogEntry> ReadEntry(BlockFiles& files, const LogBlock& block, uint64_t sequence,
+                                  const Subjects& subjects) {
+  const ColdBlock& cold = *block.cold;
+  const auto behind = std::ranges::upper_bound(cold.points, sequence - block.first, {},
+                                               &ColdBlock::SeekPoint::sequence);
+  if (behind == cold.points.begin()) return std::nullopt;
+  const uint64_t begin = behind[-1].offset;
+  const uint64_t end = behind == cold.points.end() ? block.written : behind->offset;
+  std::string text;
+  if (!files.Load(block.first, text, begin, end - begin)) return std::nullopt;
+  std::string_view found;
+  for (const std::string_view record : FindRecords(text, files.seed())) {
+    const Mark mark = ReadMark(record);
+    if ((mark == Mark::kNone || mark == Mark::kFrame) && ReadRecord(record).sequence <= sequence)
+      found = record;
+  }
+  if (found.empty()) return std::nullopt;
+  StoredMessage message = ReadRecord(found);
+  Frame frame;
+  if (ReadMark(found) == Mark::kFrame) {
+    (void)frame.Read(found, files.seed(), files.cipher());
+    if (const StoredMessage* const inside = frame.Find(sequence)) message = *inside;
+  }
+  const uint32_t id = message.sequence == sequence ? subjects.IdOf(message.subject) : 0;
+  if (id == 0) return std::nullopt;
+  LogEntry entry =
+      LogEntry::Of(block.first, begin + static_cast<uint64_t>(found.data() - text.data()),
+                   RecordBytes(message.subject, message.headers, message.body), message);
+  entry.subject |= id << 1U;
+  return entry;
+}
+
 }  // namespace martlet::store

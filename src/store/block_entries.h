@@ -32,4 +32,9 @@ struct BlockEntries {
 std::optional<BlockEntries> ReadEntries(BlockFiles& files, const LogBlock& block,
                                         const Subjects& subjects, bool guesses);
 
+/// The entry of one live message, from the records around it. It leaves views valid too. Nothing:
+/// it takes ReadEntries().
+std::optional<LogEntry> ReadEntry(BlockFiles& files, const LogBlock& block, uint64_t sequence,
+                                  const Subjects& subjects);
+
 }  // namespace martlet::store

@@ -111,6 +111,12 @@ void BlockIndexer::IndexOutdated() {
 // A damaged block keeps its entries, and each start reports it.
 void BlockIndexer::Index(LogBlock& block, bool writes) {
   if (block.is_indexed || block.changed || !block.unwritten().empty()) return;
+  // Its section gets the new row without the entries.
+  if (block.cold != nullptr && index_.pager().FindSection(block.first) != nullptr) {
+    block.is_indexed = true;
+    block.is_in_section = false;
+    return;
+  }
   const bool is_loaded = index_.pager().PageIn(block);
   block.is_indexed = writes;
   if (!is_loaded || block.damaged || block.messages == 0) return;

@@ -17,7 +17,7 @@
 namespace martlet::store {
 
 /// A block that is paged out has a ColdBlock in the place of its entries, and its frequent subjects
-/// have spans in the place of their sequences. Paging in undoes both, so that removals and
+/// have spans in the place of their sequences. Paging in undoes both, so that most removals and
 /// compactions know nothing of cold blocks.
 ///
 /// Ownership: borrows the blocks and the subjects, and adds or removes none of either.
@@ -60,7 +60,7 @@ class BlockPager {
   Section* FindSection(uint64_t sequence) const {
     return sections_ == nullptr ? nullptr : sections_->Find(sequence);
   }
-  uint64_t unfolds() const { return sections_ == nullptr ? 0 : sections_->unfolds(); }
+  uint64_t section_reads() const { return sections_ == nullptr ? 0 : sections_->reads(); }
   bool Unfold(const Subject& subject, uint64_t sequence) {
     return sections_ == nullptr || sections_->Unfold(subject, sequence);
   }

@@ -10,8 +10,8 @@
 
 namespace martlet::store {
 
-/// Enough to tell which messages a block has, and to read one with a single request. It does not
-/// change: a removal first brings the entries back. Sequences are relative to the block.
+/// Enough to tell which messages a block has, and to read one with a single request.
+/// Sequences are relative to the block.
 struct ColdBlock {
   static constexpr uint32_t kPointsInBlock = 64;
 

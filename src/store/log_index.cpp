@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
+
+#include "store/block_entries.h"
 
 namespace martlet::store {
 
@@ -76,9 +79,9 @@ void LogIndex::AddCold(LogBlock& block, BlockRow row) {
 
 // Returns the block that had the message, or null.
 LogBlock* LogIndex::Erase(uint64_t sequence) {
-  const Found found = FindEntry(sequence);
-  if (found.entry == nullptr || !pager_.Unfold(subjects_[found.entry->subject >> 1U], sequence))
-    return nullptr;
+  const Found found = FindToRemove(sequence);
+  if (found.entry == nullptr) return nullptr;
+  lone_sequence_ = 0;
   LogBlock& block = *found.block;
   LogEntry& removed = *found.entry;
   block.has_marks = block.has_removals = true;
@@ -86,6 +89,10 @@ LogBlock* LogIndex::Erase(uint64_t sequence) {
   block.quiet_rounds = 0;
   subjects_.RemoveMessage(removed.subject >> 1U, sequence);
   state_.bytes -= CountedBytes(removed);
+  if (block.cold != nullptr) {
+    block.cold->live.Erase(removed.sequence);
+    block.cold->with_headers -= removed.subject & LogEntry::kHasHeaders;
+  }
   removed.subject = 0;
   --block.messages;
   block.live_bytes -= removed.bytes;
@@ -200,11 +207,44 @@ const Subject* LogIndex::SubjectOf(uint64_t sequence) const {
   return entry == nullptr ? nullptr : &subjects_[entry->subject >> 1U];
 }
 
+// The purge of a rare subject takes a few messages from each block, and paging in costs as much
+// as hundreds of them. Pending marks show that more are going.
+bool LogIndex::ReadLoneEntry(const LogBlock& block, uint64_t sequence) const {
+  constexpr size_t kMarksMax = 32;
+  if (block.messages == 1 || &block == &blocks_[0] || pager_.FindSection(sequence) == nullptr ||
+      block.unwritten().size() >= kMarksMax * RecordBytes({}, {}, {}))
+    return false;
+  if (lone_sequence_ != sequence) {
+    const std::optional<LogEntry> entry = ReadEntry(*blocks_.files(), block, sequence, subjects_);
+    if (!entry) return false;
+    lone_entry_ = *entry;
+    lone_sequence_ = sequence;
+    pager_.sections()->CountRead();
+  }
+  const Subject& subject = subjects_[lone_entry_.subject >> 1U];
+  if (!pager_.Unfold(subject, sequence)) return false;
+  const SequenceSpan* const span = subject.SpanFrom(sequence);
+  return (span == nullptr || span->first > sequence) && subject.LastUpTo(sequence) == sequence;
+}
+
+LogIndex::Found LogIndex::FindToRemove(uint64_t sequence) const {
+  if (pager_.sections() == nullptr) return FindEntry(sequence);
+  Found found = Find(sequence);
+  if (found.block == nullptr) return {};
+  if (found.entry == nullptr && ReadLoneEntry(*found.block, sequence))
+    return {found.block, &lone_entry_};
+  found = FindEntry(sequence);
+  return found.entry != nullptr && pager_.Unfold(subjects_[found.entry->subject >> 1U], sequence)
+             ? found
+             : Found();
+}
+
 const Subject* LogIndex::PrepareRemoval(uint64_t sequence) const {
-  const Subject* const subject = SubjectOf(sequence);
-  if (subject == nullptr || pager_.sections() == nullptr) return subject;
-  pager_.sections()->Pin(*subject);
-  return pager_.Unfold(*subject, sequence) ? subject : nullptr;
+  const LogEntry* const entry = FindToRemove(sequence).entry;
+  if (entry == nullptr) return nullptr;
+  const Subject& subject = subjects_[entry->subject >> 1U];
+  if (pager_.sections() != nullptr) pager_.sections()->Pin(subject);
+  return &subject;
 }
 
 int64_t LogIndex::FirstTime() const {

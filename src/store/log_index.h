@@ -141,13 +141,18 @@ class LogIndex {
   Found Find(uint64_t sequence) const;
   /// Pages its block in, unless the disk refuses.
   Found FindEntry(uint64_t sequence) const;
+  /// The same, with the subject's sequence in memory. The block may stay cold.
+  Found FindToRemove(uint64_t sequence) const;
+  bool ReadLoneEntry(const LogBlock& block, uint64_t sequence) const;
 
   LogBlocks& blocks_;
   LogState state_;
   Subjects subjects_;
   mutable BlockPager pager_{blocks_, subjects_};
   std::unique_ptr<LogDeadlines> deadlines_;
-  mutable uint64_t timed_ = 0;  // the message that first_time_ns_ belongs to
+  mutable uint64_t lone_sequence_ = 0;
+  mutable LogEntry lone_entry_ = {};  // of that message, in a cold block
+  mutable uint64_t timed_ = 0;        // the message that first_time_ns_ belongs to
   mutable int64_t first_time_ns_ = 0;
 };
 

@@ -52,7 +52,7 @@ bool SectionPager::Unfold(const Subject& subject, uint64_t sequence) {
   if (section == nullptr || WideSpan(subject, *section) == nullptr) return true;
   for (int left = kFoldsAtOnce; left > 0 && is_over_limit(); --left) FoldOldest();
   const SequenceSpan span = *WideSpan(subject, *section);
-  ++unfolds_;
+  CountRead();
   if (Read(subject, *section, span)) {
     Expand(subjects_.IdOf(subject.text()), postings_);
     if (!section->is_being_written)

@@ -61,7 +61,9 @@ class SectionPager {
 
   /// In the section with that sequence. It may suspend, and fold others. False: a read error.
   bool Unfold(const Subject& subject, uint64_t sequence);
-  uint64_t unfolds() const { return unfolds_; }
+  /// Of pages for Unfold(), and of single records for removals.
+  uint64_t reads() const { return reads_; }
+  void CountRead() { ++reads_; }
   /// Subject::CountFrom() inside a wide span, which stays. Nothing: it takes Unfold().
   std::optional<uint64_t> CountFrom(const Subject& subject, uint64_t from);
   /// The subject is not folded until the next call.
@@ -102,7 +104,7 @@ class SectionPager {
   std::map<uint64_t, SectionReader> readers_;
   std::deque<Unfolded> unfolded_;
   uint64_t foldable_ = 0;  // their postings
-  uint64_t unfolds_ = 0;
+  uint64_t reads_ = 0;
   std::optional<std::pair<uint64_t, uint64_t>> watched_;
   Postings postings_;                // of Read()
   const Subject* pinned_ = nullptr;  // only compared

@@ -21,6 +21,18 @@ void SequenceBitmap::Append(uint32_t sequence) {
   runs.back().bits |= uint64_t{1} << sequence % kWordBits;
 }
 
+void SequenceBitmap::Erase(uint32_t sequence) {
+  const auto word = static_cast<uint32_t>(sequence / kWordBits);
+  auto at = std::ranges::upper_bound(runs, word, {}, &Run::end);
+  const Run whole = *at;
+  const uint64_t left = whole.bits & ~(uint64_t{1} << sequence % kWordBits);
+  at = runs.erase(at);
+  for (const Run part : {Run{word + 1, whole.end, whole.bits}, Run{word, word + 1, left},
+                         Run{whole.begin, word, whole.bits}}) {
+    if (part.begin < part.end && part.bits != 0) at = runs.insert(at, part);
+  }
+}
+
 bool SequenceBitmap::Has(uint64_t sequence) const {
   const uint64_t word = sequence / kWordBits;
   const auto run = std::ranges::upper_bound(runs, word, {}, &Run::end);

@@ -23,6 +23,8 @@ struct SequenceBitmap {
 
   /// REQUIRES: it is above all others.
   void Append(uint32_t sequence);
+  /// REQUIRES: it is there, and nothing is appended afterwards.
+  void Erase(uint32_t sequence);
   bool Has(uint64_t sequence) const;
   std::optional<uint64_t> Next(uint64_t from) const;
   std::optional<uint64_t> Previous(uint64_t up_to) const;

@@ -198,14 +198,18 @@ void Stream::SkipTo(uint64_t sequence, int64_t time_ns) {
   if (sequence > log_.state().last_sequence) Apply(op::SkipTo{sequence, time_ns});
 }
 
-static const store::Subject* PrepareRemoval(const store::MessageLog& log, uint64_t sequence,
-                                            Context& context) {
-  constexpr uint64_t kUnfoldSteps = 16;
-  const uint64_t unfolds = log.pager().unfolds();
+namespace {
+
+const store::Subject* PrepareRemoval(const store::MessageLog& log, uint64_t sequence,
+                                     Context& context) {
+  constexpr uint64_t kReadSteps = 64;
+  const uint64_t reads = log.pager().section_reads();
   const store::Subject* const subject = log.PrepareRemoval(sequence);
-  context.steps += (log.pager().unfolds() - unfolds) * kUnfoldSteps;
+  context.steps += (log.pager().section_reads() - reads) * kReadSteps;
   return subject;
 }
+
+}  // namespace
 
 bool Stream::Remove(uint64_t sequence, bool lasting) {
   const store::Subject* const subject = PrepareRemoval(log_, sequence, context_);

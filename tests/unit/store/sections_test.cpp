@@ -145,6 +145,7 @@ TEST_P(Sections, APurgeOfOneSubjectLeavesTheOthersFolded) {
   for (uint64_t at = 0; (at = model_->Next(filter, 1)) != 0;)
     ASSERT_TRUE(log_->Remove(at) && model_->Remove(at));
   EXPECT_LT(PostingsInMemory(*log_), 3500U);
+  EXPECT_LT(log_->pager().loads(), 10U) << "only blocks behind the sections";
   ASSERT_TRUE(log_->Commit(true));
   log_ = Open(disk_);
   EXPECT_LT(PostingsInMemory(*log_), 3500U);
