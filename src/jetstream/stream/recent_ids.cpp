@@ -1,5 +1,6 @@
 #include "jetstream/stream/recent_ids.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <deque>
