@@ -205,9 +205,9 @@ bool MetaGroup::Save() {
   }
   unsaved_bytes_ = 0;
   has_unsaved_durables_ = false;
-  // In a series of such changes, checkpoints take a tenth of the time.
+  // In a series of such changes, checkpoints take a fiftieth of the time.
   saves_durables_from_ = engine_.timers.now() + static_cast<uint64_t>(std::clamp<int64_t>(
-                                                    10 * save_took_ns_ / kMillisecondNs, 0, 5000));
+                                                    50 * save_took_ns_ / kMillisecondNs, 0, 5000));
   saved_index_ = member.index;
   group_->Checkpointed(member.position());
   return true;
