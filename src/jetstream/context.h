@@ -50,6 +50,8 @@ inline constexpr int64_t kReadRetryNs = kSecondNs;
 /// How many steps (see EngineContext::steps) one kind of work may take before the others have a
 /// turn: a few milliseconds.
 inline constexpr uint64_t kSliceSteps = 8192;
+/// For paging a block in.
+inline constexpr uint64_t kLoadSteps = kSliceSteps / 2;
 
 /// It belongs to a name in an account, so it is there before the stream is created and after it is
 /// deleted. All that works with it runs in its turn (see Strand), and may wait for the disk there.

@@ -113,10 +113,12 @@ uint64_t LogSearch::Next(const SubjectFilter& filter, uint64_t from) const {
 }
 
 void LogSearch::Collect(const SubjectFilter& filter, uint64_t from, size_t limit,
-                        std::vector<uint64_t>& found) const {
+                        std::vector<uint64_t>& found, uint64_t loads_max) const {
+  const uint64_t loads_before = index_.pager().loads();
+  const auto may_load = [&] { return index_.pager().loads() - loads_before < loads_max; };
   const auto add = [&](uint64_t sequence) {
     found.push_back(sequence);
-    return found.size() < limit;
+    return found.size() < limit && may_load();
   };
   found.clear();
   from = std::max(from, index_.state().first_sequence);
@@ -137,7 +139,7 @@ void LogSearch::Collect(const SubjectFilter& filter, uint64_t from, size_t limit
   for (uint64_t budget = kFirstBudget + limit; !Scan(filter, from, budget, add);
        budget *= kBudgetGrowth) {
     while (CollectBySubjects(filter, from, limit, budget, found)) {
-      if (from == 0) return;
+      if (from == 0 || (!found.empty() && !may_load())) return;
     }
   }
 }

@@ -29,7 +29,7 @@ class LogSearch {
   uint64_t Next(const SubjectFilter& filter, uint64_t from) const;
   uint64_t NextWithHeaders(uint64_t from, uint64_t end) const;
   void Collect(const SubjectFilter& filter, uint64_t from, size_t limit,
-               std::vector<uint64_t>& found) const;
+               std::vector<uint64_t>& found, uint64_t loads_max = UINT64_MAX) const;
   uint64_t Last(std::string_view filter, uint64_t up_to) const;
   std::vector<uint64_t> LastOfEach(const SubjectFilter& filter, uint64_t up_to, size_t limit) const;
   uint64_t Count(const SubjectFilter& filter, uint64_t from) const;

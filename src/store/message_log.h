@@ -221,6 +221,12 @@ class MessageLog {
                std::vector<uint64_t>& found) const {
     search_.Collect(filter, from, limit, found);
   }
+  /// The same for removals, which need the entries again: it stops while the blocks that it has
+  /// paged in are still cached. After a load, a short result is not the end.
+  void CollectToRemove(const SubjectFilter& filter, uint64_t from, size_t limit,
+                       std::vector<uint64_t>& found) const {
+    search_.Collect(filter, from, limit, found, /*loads_max=*/2);
+  }
   /// The last message up to a sequence on a subject or filter. 0: there is none.
   uint64_t Last(std::string_view filter, uint64_t up_to = UINT64_MAX) const {
     return search_.Last(filter, up_to);

@@ -35,6 +35,10 @@ class PurgeJob final : public StreamJob {
   void Cancel() override { done_(purged_, {}); }
 
  private:
+  uint64_t LoadStepsSince(uint64_t loads) const {
+    return (log_.pager().loads() - loads) * kLoadSteps;
+  }
+
   // Moves the end in front of the messages to keep. Both return false if the slice was too short.
   bool SkipKept(const Slice& slice) {
     if (keep_ >= log_.state().messages) end_ = 0;
@@ -42,8 +46,9 @@ class PurgeJob final : public StreamJob {
     for (; keep_ > 0 && end_ > 0; --keep_) {
       if (!slice.has_room()) return false;
       const uint64_t steps = log_.search_steps();
+      const uint64_t loads = log_.pager().loads();
       end_ = log_.Last(filter, end_ - 1);
-      stream_.context().steps += log_.search_steps() - steps;
+      stream_.context().steps += log_.search_steps() - steps + LoadStepsSince(loads);
     }
     return true;
   }
@@ -53,18 +58,22 @@ class PurgeJob final : public StreamJob {
     if (filter_.all() && end_ > log_.state().last_sequence && stream_.PurgeAll()) return true;
     std::vector<uint64_t> found;
     while (next_ < end_) {
+      if (!slice.has_room()) return false;
       const uint64_t steps = log_.search_steps();
-      log_.Collect(filter_, next_, std::min<uint64_t>(kBatch, end_ - next_), found);
+      const uint64_t loads_before = log_.pager().loads();
+      log_.CollectToRemove(filter_, next_, std::min<uint64_t>(kBatch, end_ - next_), found);
+      // They count afterwards, so that each search is followed by removals.
+      const uint64_t load_steps = LoadStepsSince(loads_before);
       for (const uint64_t sequence : found) {
         if (sequence >= end_) return true;
         if (!slice.has_room()) return false;
         const uint64_t loads = log_.pager().loads();
         if (!stream_.PurgeOne(sequence)) return true;
-        stream_.context().steps += (log_.pager().loads() - loads) * kSliceSteps / 2;
+        stream_.context().steps += LoadStepsSince(loads);
         next_ = sequence + 1;
       }
-      if (found.size() < kBatch) break;
-      stream_.context().steps += (log_.search_steps() - steps) / 4;
+      if (found.empty() || (found.size() < kBatch && load_steps == 0)) break;
+      stream_.context().steps += (log_.search_steps() - steps) / 4 + load_steps;
     }
     return true;
   }

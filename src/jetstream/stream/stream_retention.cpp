@@ -73,14 +73,16 @@ class StreamRetention::SweepJob final : public StreamJob {
     constexpr size_t kBatch = 1024;
     const store::MessageLog& log = owner_.log_;
     std::vector<uint64_t> found;
-    do {
-      log.Collect(filter_, next_, kBatch, found);
+    while (slice.has_room()) {
+      const uint64_t loads_before = log.pager().loads();
+      log.CollectToRemove(filter_, next_, kBatch, found);
+      const uint64_t load_steps = (log.pager().loads() - loads_before) * kLoadSteps;
       for (const uint64_t sequence : found) {
         if (sequence > last_) return true;
         if (!slice.has_room()) return false;
         const uint64_t loads = log.pager().loads();
         const store::Subject* const subject = log.SubjectOf(sequence);
-        owner_.stream_.context().steps += 1 + (log.pager().loads() - loads) * kSliceSteps / 2;
+        owner_.stream_.context().steps += 1 + (log.pager().loads() - loads) * kLoadSteps;
         if (subject == nullptr && log.Has(sequence)) return true;
         if (subject == nullptr) continue;
         if (owner_.config_.retention == Retention::kInterest ||
@@ -90,8 +92,10 @@ class StreamRetention::SweepJob final : public StreamJob {
         }
         next_ = sequence + 1;
       }
-    } while (found.size() == kBatch);
-    return true;
+      if (found.empty() || (found.size() < kBatch && load_steps == 0)) return true;
+      owner_.stream_.context().steps += load_steps;
+    }
+    return false;
   }
 
   StreamRetention& owner_;

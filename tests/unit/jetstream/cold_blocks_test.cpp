@@ -297,6 +297,26 @@ TEST_F(ColdBlocks, RemovalsAllOverTheLogDoNotEachLoadABlock) {
   EXPECT_EQ(log().pager().loads(), loads + 1) << "quiet blocks are paged out again";
 }
 
+TEST_F(ColdBlocks, RemovingAFrequentSubjectLoadsEachBlockOnce) {
+  for (const auto& [operation, body] : {std::pair("STREAM.PURGE.S", R"({"filter":"s.1"})"),
+                                        {"STREAM.PURGE.S", R"({"filter":"*.1"})"},
+                                        {"CONSUMER.DELETE.S.c", ""}}) {
+    SCOPED_TRACE(body);
+    Configure("CREATE", R"(,"retention":"interest")");
+    AddConsumer(R"(,"filter_subject":"s.1")");
+    Api("CONSUMER.CREATE.S.d",
+        R"({"stream_name":"S","config":{"durable_name":"d","ack_policy":"all","filter_subject":"s.0"}})");
+    Fill(6000);
+    const auto blocks = std::ranges::count_if(
+        disk_.Files(), [](const std::string& path) { return path.ends_with(".log"); });
+    const uint64_t before = log().pager().loads();
+    Api(operation, body);
+    EXPECT_EQ(log().state().messages, 3000U);
+    EXPECT_LE(log().pager().loads() - before, blocks * 3 / 2);
+    Api("STREAM.DELETE.S");
+  }
+}
+
 TEST_F(ColdBlocks, ARollupThatCouldNotFinishIsRefused) {
   Configure("CREATE", R"(,"allow_rollup_hdrs":true)");
   Fill();
