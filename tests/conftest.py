@@ -28,6 +28,7 @@ def pytest_addoption(parser):
     parser.addoption("--neighbours-table", help="test_neighbours.py also measures nats-server, and writes both here")
     parser.addoption("--martlet", help="the companion command")
     parser.addoption("--relay", help="the program faulty-relay")
+    parser.addoption("--simulator", help="the program of that name")
     parser.addoption("--soak", help="the program soak")
     parser.addoption("--soak-share", type=float, default=1, help="of its load, under a sanitizer")
     parser.addoption("--generate", help="the program that writes manuals and completions")

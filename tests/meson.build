@@ -54,6 +54,10 @@ if get_option('pure_tests')
   subdir('simulation')
   subdir('fuzz')
 endif
+# It brings its own threads and heap, which a sanitizer cannot follow.
+if sanitizer == 'none' and has_replication
+  subdir('simulator')
+endif
 
 # `meson test` alone leaves out what needs other clients, a quiet machine or hours; tools/test runs these by name.
 # Both allow a program five minutes.

@@ -1,0 +1,206 @@
+#include "clients/nats_client.h"
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
+
+#include "known_faults.h"
+#include "os/trace.h"
+
+namespace martlet::simulator {
+
+NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user)
+    : world_(world),
+      chance_(chance.Fork()),
+      user_(std::move(user)),
+      inbox_("_INBOX." + name),
+      connection_(world, name) {
+  Reconnect();
+}
+
+void NatsClient::Reconnect() {
+  const Deployment& deployment = world_.deployment;
+  for (;; Sleep(100 * kMillisecond)) {
+    Node& node = world_.PickNode(chance_, user_ == "sys" ? deployment.home : deployment.all);
+    connection_.Open(node, kClientPort);
+    unanswered_pings_ = 0;
+    connection_.output = absl::StrCat(
+        R"(CONNECT {"verbose":false,"protocol":1,"headers":true,"no_responders":true,"user":")",
+        user_, R"(","pass":")", user_, "\"}\r\n");
+    for (const auto& [id, subscription] : subscriptions_)
+      absl::StrAppend(&connection_.output, "SUB ", subscription.subject, " ", id, "\r\n");
+    if (Flush()) return Trace(Label(), "has connected");
+  }
+}
+
+uint64_t NatsClient::Subscribe(const std::string& subject, Handler handler) {
+  subscriptions_[++last_id_] = {subject, std::move(handler)};
+  absl::StrAppend(&connection_.output, "SUB ", subject, " ", last_id_, "\r\n");
+  return last_id_;
+}
+
+void NatsClient::Unsubscribe(uint64_t id) {
+  subscriptions_.erase(id);
+  absl::StrAppend(&connection_.output, "UNSUB ", id, "\r\n");
+}
+
+void NatsClient::Publish(const std::string& subject, const std::string& body,
+                         const std::string& reply, const std::string& headers) {
+  const std::string block = headers.empty() ? "" : "NATS/1.0\r\n" + headers + "\r\n";
+  absl::StrAppend(&connection_.output, block.empty() ? "PUB " : "HPUB ", subject, " ",
+                  reply.empty() ? "" : reply + " ",
+                  block.empty() ? "" : absl::StrCat(block.size(), " "), block.size() + body.size(),
+                  "\r\n", block, body, "\r\n");
+}
+
+bool NatsClient::ReadOperation() {
+  std::string& input = connection_.input;
+  const size_t line_end = input.find("\r\n");
+  if (line_end == input.npos) return false;
+  const std::string line = input.substr(0, line_end);
+  const bool has_headers = line.starts_with("HMSG ");
+  if (!has_headers && !line.starts_with("MSG ")) {
+    if (line == "PING") {
+      connection_.output += "PONG\r\n";
+    } else if (line == "PONG" && unanswered_pings_ > 0) {
+      --unanswered_pings_;
+    } else if (line.starts_with("-ERR ")) {
+      Trace(Label(), line);
+    } else if (!line.starts_with("INFO ")) {
+      Fail("malformed output", Label() + " " + line);
+    }
+    input.erase(0, line_end + 2);
+    return true;
+  }
+  const std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
+  const size_t body_at = line_end + 2 + (has_headers ? ToNumber(words.end()[-2]) : 0);
+  const size_t end = line_end + 2 + ToNumber(words.back());
+  if (input.size() < end + 2) return false;
+  const Message message = {words.at(1), words.size() > (has_headers ? 5 : 4) ? words[3] : "",
+                           input.substr(line_end + 2, body_at - line_end - 2),
+                           input.substr(body_at, end - body_at)};
+  input.erase(0, end + 2);
+  const auto found = subscriptions_.find(ToNumber(words.at(2)));
+  if (found != subscriptions_.end()) found->second.handler(message);
+  return true;
+}
+
+bool NatsClient::Await(Time time, const std::function<bool()>& is_done) {
+  const Time deadline = Now() + time;
+  const bool was_open = connection_.is_open();
+  do {
+    while (ReadOperation()) continue;
+    if (is_done()) return true;
+  } while (connection_.Exchange(deadline));
+  if (was_open && !connection_.is_open() && world_.IsCalmSince(std::min(Now(), pinged_at_)))
+    Fail("a connection closes", Label());
+  return false;
+}
+
+void NatsClient::Idle(Time time) {
+  Await(time, [] { return false; });
+  // Only traffic tells that a host has lost its power.
+  if (Now() > pinged_at_ + kTimeout) Flush();
+  if (!connection_.is_open()) Reconnect();
+}
+
+bool NatsClient::Flush() {
+  pinged_at_ = Now();
+  connection_.output += "PING\r\n";
+  ++unanswered_pings_;
+  if (Await(kTimeout, [this] { return unanswered_pings_ == 0; })) return true;
+  if (connection_.is_open()) OnTimeout("PING", pinged_at_);
+  connection_.Close();
+  return false;
+}
+
+void NatsClient::OnTimeout(const std::string& subject, Time began) {
+  const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
+  if (world_.IsCalmSince(began) && !known_faults::CreationMayBeUnanswered(world_, subject, began))
+    Fail("no answer", Label() + " " + text);
+  Trace(Label(), "no answer to " + text);
+}
+
+std::string NatsClient::WithDomain(const std::string& subject) const {
+  constexpr std::string_view kApi = "$JS.API.";
+  const std::string& prefix = connection_.node().api_prefix;
+  if (subject.starts_with("$KV.") && prefix != kApi) return prefix + subject;
+  return subject.starts_with(kApi) ? prefix + subject.substr(kApi.size()) : subject;
+}
+
+uint64_t NatsClient::StartRequest(const std::string& subject, const std::string& body,
+                                  const std::string& headers) {
+  if (!connection_.is_open()) Reconnect();
+  // As late as real clients do, so that the request races with this interest.
+  if (requests_.empty()) Subscribe(inbox_ + ".*", [this](const Message& one) { OnAnswer(one); });
+  const std::string reply = absl::StrCat(inbox_, ".", requests_.size());
+  Publish(WithDomain(subject), body, reply, headers);
+  requests_.push_back({subject + " " + reply, Now()});
+  return requests_.size() - 1;
+}
+
+void NatsClient::OnAnswer(const Message& message) {
+  Pending& request = requests_.at(ToNumber(message.subject.substr(inbox_.size() + 1)));
+  const std::string text = request.subject + ": " + message.Describe();
+  Trace(Label(), text);
+  if (!request.answer) {
+    request.answer = message;
+  } else if (world_.IsCalmSince(request.began) &&
+             !known_faults::IsLateNotFound(world_, message, request.began)) {
+    Fail("a second answer", Label() + " " + text);
+  }
+}
+
+std::optional<Message> NatsClient::FinishRequest(uint64_t id, const Errors& expected) {
+  const Pending& request = requests_[id];
+  if (!Await(request.began + kTimeout - Now(), [&] { return request.answer.has_value(); })) {
+    OnTimeout(request.subject, request.began);
+    return std::nullopt;
+  }
+  const uint64_t error = request.answer->Error();
+  if (error == 0 || expected.contains(error)) return request.answer;
+  if (!world_.IsCalmSince(request.began)) return std::nullopt;
+  Fail(absl::StrCat("error ", error),
+       Label() + " " + request.subject + ": " + request.answer->Describe());
+}
+
+Message NatsClient::Retry(const std::string& subject, const std::string& body,
+                          const Errors& expected, const std::string& headers) {
+  for (;; Idle(chance_.Spread(10 * kMillisecond, kSecond))) {
+    if (std::optional<Message> answer = Request(subject, body, expected, headers))
+      return *std::move(answer);
+  }
+}
+
+void NatsClient::CreateConsumer(const std::string& stream, const std::string& name,
+                                const std::string& fields) {
+  Retry("$JS.API.CONSUMER.CREATE." + stream + "." + name,
+        absl::StrCat(R"({"stream_name":")", stream, R"(","config":{"durable_name":")", name, "\",",
+                     fields, "}}"));
+}
+
+std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batch, Time expires) {
+  if (!connection_.is_open()) Reconnect();
+  const Time began = Now();
+  const std::string reply = absl::StrCat(inbox_, ".pull.", last_id_);
+  const std::string what = "pull " + consumer + " " + reply;
+  std::vector<Message> messages;
+  bool has_ended = false;
+  const uint64_t id = Subscribe(reply, [&](const Message& message) {
+    Trace(Label(), what + ": " + message.reply + " " + message.Describe());
+    const uint64_t status = message.Status();
+    if (status == 0) messages.push_back(message);
+    if (world_.IsCalmSince(began)) {
+      if (has_ended) Fail("a second answer", Label() + " " + what + ": " + message.Describe());
+      if (status != 0 && (status != 408 || Now() < began + expires / 2))
+        Fail(absl::StrCat("error ", status), Label() + " " + what + ": " + message.Describe());
+    }
+    has_ended |= status != 0 || std::ssize(messages) == batch;
+  });
+  Publish(WithDomain("$JS.API.CONSUMER.MSG.NEXT." + consumer),
+          absl::StrCat(R"({"batch":)", batch, R"(,"expires":)", expires, "}"), reply);
+  if (!Await(expires + kTimeout, [&] { return has_ended; })) OnTimeout(what, began);
+  Unsubscribe(id);
+  return messages;
+}
+
+}  // namespace martlet::simulator

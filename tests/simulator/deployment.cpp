@@ -1,0 +1,128 @@
+#include "deployment.h"
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/substitute.h>
+
+#include "os/trace.h"
+
+namespace martlet::simulator {
+namespace {
+
+constexpr const char* kCommon = R"(
+io_backend: epoll, logtime: false, lame_duck_grace_period: "1s", lame_duck_duration: "30s"
+system_account: SYS
+accounts {
+  APP {
+    jetstream: enabled
+    users: [{user: app, password: app},
+            {user: limited, password: limited,
+             permissions {publish {deny: events.secret}, subscribe {deny: events.secret}}}]
+    exports: [{stream: "events.*"}, {service: echo}]
+  }
+  IMPORTER {
+    users: [{user: importer, password: importer}]
+    imports: [{stream {account: APP, subject: "events.*"}, prefix: app},
+              {service {account: APP, subject: echo}}]
+  }
+  STRANGER { users: [{user: stranger, password: stranger}] }
+  SYS { users: [{user: sys, password: sys}] }
+}
+)";
+
+std::string Urls(const std::vector<Node*>& nodes, int port, const char* login = "") {
+  std::string list = "[";
+  for (const Node* const node : nodes)
+    absl::StrAppend(&list, "\"nats://", login, node->host.Address(), ":", port, "\",");
+  list.back() = ']';
+  return list;
+}
+
+std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size, Chance& chance) {
+  std::vector<Node*> members;
+  for (int number = 1; number <= size; ++number)
+    members.push_back(&deployment.nodes.emplace_back(absl::StrCat(name, number)));
+  const int pool_size = chance.Pick({3, 3, 1, -1});
+  const char* const compression = chance.OneIn(8) ? "s2_fast" : "off";
+  for (Node* const node : members) {
+    deployment.all.push_back(node);
+    node->config = absl::Substitute(
+        "server_name: $0, host: \"$1\", port: $2, http_port: $3, shards: $4\n", node->host.name,
+        node->host.Address(), kClientPort, kMonitorPort, chance.Between(1, 3));
+    if (size == 1) continue;
+    node->config += absl::Substitute(
+        "cluster {name: $0, listen: \"$1:6222\", routes: $2, pool_size: $3, compression: $4}\n",
+        name, node->host.Address(), Urls(members, 6222), pool_size, compression);
+  }
+  return members;
+}
+
+void AddJetStream(const std::vector<Node*>& members, Chance& chance) {
+  const Time sync_time = chance.Spread(100 * kMicrosecond, 3 * kMillisecond);
+  const bool is_mixed = chance.OneIn(4);
+  const int shards = chance.Pick({1, 1, 2});
+  const char* const key = chance.OneIn(6) ? ", key: \"not a secret\"" : "";
+  for (Node* const node : members) {
+    node->host.disk.sync_time = sync_time;
+    node->config += absl::Substitute(
+        "jetstream {store_dir: \"/store\", domain: a, shards: $0$1}\nmqtt {listen: \"$2:$3\"}\n",
+        is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort);
+  }
+}
+
+void AddGateway(const std::vector<Node*>& members, const std::vector<Node*>& others) {
+  for (Node* const node : members) {
+    node->config += absl::Substitute(
+        "gateway {name: $0, listen: \"$1:7222\", gateways: [{name: $2, urls: $3}]}\n",
+        node->host.name.front(), node->host.Address(), others[0]->host.name.front(),
+        Urls(others, 7222));
+  }
+}
+
+void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hub, Chance& chance) {
+  const char* const compression = chance.OneIn(4) ? "s2_auto" : "off";
+  for (Node* const node : hub) {
+    node->config += absl::Substitute("leafnodes {listen: \"$0:7422\", compression: $1}\n",
+                                     node->host.Address(), compression);
+  }
+  for (Node* const node : leaves) {
+    node->config +=
+        "leafnodes {remotes: [{account: APP, urls: " + Urls(hub, 7422, "app:app@") + "}]}\n";
+  }
+}
+
+void SetDelays(const std::vector<Node*>& nodes, Chance& chance) {
+  const Time near = chance.Spread(20 * kMicrosecond, kMillisecond);
+  const Time far = chance.Spread(near, 30 * kMillisecond);
+  const Time jitter = chance.Spread(20 * kMicrosecond, 10 * kMillisecond);
+  for (Node* const from : nodes) {
+    for (const Node* const to : nodes) {
+      from->host.LinkTo(to->host) = {from->host.name[0] == to->host.name[0] ? near : far, jitter};
+    }
+  }
+  Trace("plan", absl::Substitute("delays in us: $0 within a cluster, $1 between, jitter $2",
+                                 near / kMicrosecond, far / kMicrosecond, jitter / kMicrosecond));
+}
+
+}  // namespace
+
+Deployment::Deployment(Chance chance) {
+  home = AddCluster(*this, "a", chance.Pick({1, 3, 3, 3, 3, 3, 4, 5}), chance);
+  AddJetStream(home, chance);
+  if (home.size() > 1 && chance.OneIn(4)) {
+    behind_gateway = AddCluster(*this, "b", chance.Pick({1, 2}), chance);
+    AddGateway(home, behind_gateway);
+    AddGateway(behind_gateway, home);
+  }
+  if (chance.OneIn(4)) {
+    leaves = AddCluster(*this, "l", chance.Pick({1, 2}), chance);
+    AddLeafLinks(leaves, behind_gateway.empty() || chance.OneIn(2) ? home : behind_gateway, chance);
+  }
+  SetDelays(all, chance);
+  for (Node* const node : all) {
+    if (node->host.name[0] != 'a') node->api_prefix = "$JS.a.API.";
+    Trace("plan", node->config);
+    node->config += kCommon;
+  }
+}
+
+}  // namespace martlet::simulator

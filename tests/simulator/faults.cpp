@@ -1,0 +1,254 @@
+#include "faults.h"
+
+#include <csignal>
+#include <set>
+
+#include <absl/strings/match.h>
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "os/trace.h"
+
+namespace martlet::simulator {
+namespace {
+
+// One fault, from its beginning to its end. No other has its server meanwhile.
+class Fault {
+ public:
+  using Kind = void (Fault::*)();
+
+  Fault(World& world, Chance& chance, Node& node) : world_(world), chance_(chance), node_(node) {}
+
+  void Reload() {
+    Begin("reload");
+    node_.Reload(absl::StrCat("max_connections: ", chance_.Between(1000, 9000)));
+  }
+
+  void Upgrade() {
+    // The state of a rollback is global, and here all servers share it.
+    static bool is_upgrading = false;
+    if (std::exchange(is_upgrading, true)) return;
+    Begin("upgrade");
+    world_.upgrades.push_back(Now());
+    const std::string result = node_.Upgrade();
+    if (!absl::StrContains(result, "Upgraded") && world_.IsCalmSince(0))
+      Fail("an upgrade fails", result);
+    is_upgrading = false;
+  }
+
+  void BusyCpu() {
+    Begin("busy CPU");
+    SetMeanwhile(node_.process().latency_max, chance_.Spread(kMillisecond, 20 * kMillisecond));
+  }
+
+  void SlowDisk() {
+    Begin("slow disk");
+    SetMeanwhile(node_.host.disk.sync_time, chance_.Spread(3 * kMillisecond, 30 * kMillisecond));
+  }
+
+  void StepDown() {
+    if (world_.streams.empty()) return;
+    Order("app", "$JS.API.STREAM.LEADER.STEPDOWN." + chance_.Pick(world_.streams).name, "");
+  }
+
+  void MetaStepDown() { Order("sys", "$JS.API.META.LEADER.STEPDOWN", ""); }
+
+  void Scale() {
+    if (world_.streams.empty()) return;
+    const World::Stream stream = chance_.Pick(world_.streams);
+    Order("app", "$JS.API.STREAM.UPDATE." + stream.name,
+          stream.Config(world_.PickReplicas(chance_)));
+  }
+
+  void Restart() {
+    const int signal = chance_.Pick({SIGTERM, SIGUSR2});
+    Begin(signal == SIGTERM ? "stop" : "lame duck mode");
+    node_.Stop(signal);
+    StartLater();
+  }
+
+  void Kill() {
+    Begin("kill");
+    node_.Stop(SIGKILL);
+    StartLater();
+  }
+
+  void PowerCut() {
+    Begin("power cut");
+    node_.CutPower();
+    StartLater();
+  }
+
+  void Freeze() {
+    Begin("freeze");
+    node_.process().SetFrozen(true);
+    Last();
+    node_.process().SetFrozen(false);
+  }
+
+  void Partition() {
+    const bool is_whole = chance_.OneIn(2);
+    std::vector<Link*> links;
+    std::string text = "partition";
+    for (Node* const other : world_.deployment.all) {
+      if (other == &node_ || (!is_whole && chance_.OneIn(2))) continue;
+      links.push_back(&node_.host.LinkTo(other->host));
+      links.push_back(&other->host.LinkTo(node_.host));
+      text += " " + other->host.name;
+    }
+    Begin(text);
+    for (Link* const link : links) ++link->cuts;
+    Last();
+    for (Link* const link : links) --link->cuts;
+  }
+
+  void SlowLink() {
+    const Host& other = chance_.Pick(world_.deployment.all)->host;
+    Begin("slow link to " + other.name);
+    SetMeanwhile(node_.host.LinkTo(other).bytes_per_second, chance_.Spread(100'000, 3'000'000));
+  }
+
+  // As by a firewall or a proxy that forgets it.
+  void BrokenConnection() {
+    constexpr int kDescriptorsMax = 128;
+    std::vector<Socket*> sockets;
+    for (int fd = 0; fd < kDescriptorsMax; ++fd) {
+      const Process::Descriptor* const descriptor = node_.process().Lookup(fd);
+      if (descriptor == nullptr || descriptor->file->kind() != Socket::kKind) continue;
+      auto* const socket = static_cast<Socket*>(descriptor->file.get());
+      if (socket->remote().host != nullptr) sockets.push_back(socket);
+    }
+    if (sockets.empty()) return;
+    Socket& socket = *chance_.Pick(sockets);
+    Begin(absl::StrCat("reset ", socket.local().port, ">", socket.remote().host->name, ":",
+                       socket.remote().port));
+    socket.Break();
+  }
+
+  void HungDisk() {
+    Begin("hung disk");
+    node_.host.disk.hangs_until = Now() + duration_;
+    Last();
+  }
+
+  void FullDisk() {
+    Begin("full disk");
+    SetMeanwhile(node_.host.disk.is_full, true);
+  }
+
+  void ClockJump() {
+    const Time offset = chance_.Pick({-1, 1}) * chance_.Spread(kMillisecond, 10 * kSecond);
+    Begin(absl::StrCat("clock jump of ", offset / kMillisecond, " ms"));
+    SetMeanwhile(node_.host.wall_clock_offset, offset);
+  }
+
+ private:
+  void Begin(const std::string& text) {
+    text_ = node_.host.name + " " + text;
+    Trace("FAULT", text_);
+  }
+
+  void Last() {
+    Sleep(duration_);
+    Trace("FAULT", text_ + " ends");
+  }
+
+  template <class Value>
+  void SetMeanwhile(Value& setting, Value value) {
+    const Value before = std::exchange(setting, value);
+    Last();
+    setting = before;
+  }
+
+  void StartLater() {
+    Last();
+    node_.Start();
+    if (&node_ == world_.without_clients) AwaitHealth(world_);
+  }
+
+  // It may be refused, as during another change.
+  void Order(const char* user, const std::string& subject, const std::string& body) {
+    if (world_.deployment.home.size() == 1) return;
+    NatsClient client(world_, chance_, absl::StrCat("operator", Now()), user);
+    Trace("FAULT", subject + " " + body);
+    client.StartRequest(subject, body);
+    client.Idle(kSecond);
+  }
+
+  World& world_;
+  Chance& chance_;
+  Node& node_;
+  const Time duration_ = chance_.Spread(50 * kMillisecond, 15 * kSecond);
+  std::string text_;
+};
+
+constexpr std::array kPlannedKinds = {&Fault::Reload,   &Fault::Upgrade,      &Fault::Upgrade,
+                                      &Fault::BusyCpu,  &Fault::SlowDisk,     &Fault::StepDown,
+                                      &Fault::StepDown, &Fault::MetaStepDown, &Fault::Scale};
+constexpr std::array kFailureKinds = {&Fault::Restart,          &Fault::Kill,      &Fault::Kill,
+                                      &Fault::PowerCut,         &Fault::PowerCut,  &Fault::Freeze,
+                                      &Fault::Partition,        &Fault::Partition, &Fault::SlowLink,
+                                      &Fault::BrokenConnection, &Fault::HungDisk,  &Fault::FullDisk,
+                                      &Fault::ClockJump};
+
+// A few kinds that come often meet each other more than all kinds would.
+std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
+  std::vector<Fault::Kind> kinds;
+  const auto add = [&](const auto& from, int64_t count) {
+    while (count-- > 0) kinds.push_back(from[chance.Bits() % from.size()]);
+  };
+  add(kPlannedKinds, world.faults == Faults::kAll ? chance.Between(0, 2) : chance.Between(1, 4));
+  if (world.faults == Faults::kAll) add(kFailureKinds, chance.Between(1, 4));
+  if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
+  return kinds;
+}
+
+}  // namespace
+
+void InjectFaults(World& world, Chance& chance) {
+  const std::vector<Fault::Kind> kinds = PickKinds(world, chance);
+  std::set<const Node*> taken;
+  Tasks tasks(chance);
+  for (int64_t left = chance.Between(4, 16); left > 0; --left) {
+    const Time pause = chance.Spread(100 * kMillisecond, 4 * kSecond);
+    world.busy_from = Now() + pause - 30 * kMillisecond;
+    world.busy_until = Now() + pause + 200 * kMillisecond;
+    Sleep(pause);
+    const Fault::Kind kind = chance.Pick(kinds);
+    std::vector<Node*> nodes = {chance.Pick(world.deployment.all)};
+    if (world.faults == Faults::kNone) {
+      nodes.clear();
+    } else if (world.faults == Faults::kPlanned) {
+      if (kind == &Fault::Restart) nodes = {world.without_clients};
+      // The manual asks for one member at a time.
+      if (kind == &Fault::Upgrade && taken.contains(world.without_clients)) nodes.clear();
+    } else if (std::ranges::count(kFailureKinds, kind) > 0) {
+      if (chance.OneIn(8)) nodes = world.deployment.home;
+      world.first_failure = std::min(world.first_failure, Now());
+      world.calm_from = kNever;
+    }
+    for (Node* const node : nodes) {
+      if (!taken.insert(node).second) continue;
+      tasks.Start([&, kind, node](Chance& own) {
+        (Fault(world, own, *node).*kind)();
+        taken.erase(node);
+      });
+    }
+    Sleep(world.busy_until - Now());
+  }
+  tasks.JoinAll();
+}
+
+void AwaitHealth(World& world) {
+  const Time deadline = Now() + 60 * kSecond;
+  for (Node* const node : world.deployment.all) {
+    for (;; Sleep(250 * kMillisecond)) {
+      const std::string health = HttpGet(world, *node, "/healthz");
+      if (JsonField(health, "status") == "ok") break;
+      if (Now() > deadline)
+        Fail("a server stays unhealthy", node->host.name + " " + JsonField(health, "error"));
+    }
+  }
+}
+
+}  // namespace martlet::simulator

@@ -1,0 +1,133 @@
+// Runs whole servers on a simulated system, each seed in a process of its own.
+// See docs/internals/simulator.md.
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cinttypes>
+#include <cstdio>
+#include <cstdlib>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "os/trace.h"
+#include "run.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+constexpr const char* kUsage = R"(usage: simulator [OPTION...]
+  --seed N         the first seed (default 1)
+  --seeds N        how many (default 1)
+  --seconds N      begin no seed after this time
+  --faults KIND    none, planned or all, whatever the seed picks
+  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt or wills, the same
+  --strict         known faults fail too
+  --ignore-syncs   disks lie, which the checks must notice
+  --trace          print the plan, faults, logs and answers
+  --traffic        also print all bytes
+)";
+
+struct Arguments {
+  RunOptions run;
+  uint64_t seeds = 1;
+  uint64_t seconds = UINT64_MAX;
+  Detail detail = Detail::kNone;
+};
+
+bool ReadOption(std::string_view name, std::string_view value, Arguments& arguments) {
+  const auto number = [&](uint64_t& into) {
+    return std::from_chars(value.begin(), value.end(), into) ==
+           std::from_chars_result{value.end(), {}};
+  };
+  if (name == "--seed") return number(arguments.run.seed);
+  if (name == "--seeds") return number(arguments.seeds);
+  if (name == "--seconds") return number(arguments.seconds);
+  if (name == "--workload") {
+    arguments.run.workload = value;
+    return std::ranges::any_of(kWorkloads, [&](const Workload& one) { return one.name == value; });
+  }
+  constexpr std::array<std::string_view, 3> kFaults = {"none", "planned", "all"};
+  const auto* const faults = std::ranges::find(kFaults, value);
+  arguments.run.faults = static_cast<Faults>(faults - kFaults.begin());
+  return name == "--faults" && faults != kFaults.end();
+}
+
+bool ReadArguments(char** words, Arguments& arguments) {
+  while (*words != nullptr) {
+    const std::string_view name = *words++;
+    if (name == "--trace" || name == "--traffic") {
+      arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
+    } else if (name == "--strict") {
+      arguments.run.is_strict = true;
+    } else if (name == "--ignore-syncs") {
+      arguments.run.ignores_syncs = true;
+    } else if (*words == nullptr || !ReadOption(name, *words++, arguments)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// This file calls only functions that libc/ leaves real.
+uint64_t RealSeconds() {
+  timeval time = {};
+  ::gettimeofday(&time, nullptr);
+  return static_cast<uint64_t>(time.tv_sec);
+}
+
+bool Passes(const Arguments& arguments, Outcome& outcome) {
+  outcome = {};
+  const pid_t child = ::fork();
+  CHECK(child >= 0);
+  if (child == 0) {
+    constexpr rlimit kCpuSeconds = {120, 121};  // for a loop that never waits
+    ::prlimit(0, RLIMIT_CPU, &kCpuSeconds, nullptr);
+    BeginTrace(arguments.detail, outcome);
+    RunSeed(arguments.run);
+    ::_exit(0);
+  }
+  int status = 0;
+  CHECK(::wait(&status) == child);
+  std::fprintf(stdout, "seed %" PRIu64 " hash %016" PRIx64 " ", arguments.run.seed, outcome.hash);
+  if (WIFSIGNALED(status)) {
+    std::fprintf(stdout, "FAILS a crash: signal %d\n", WTERMSIG(status));
+  } else {
+    std::fprintf(stdout, "%s%s\n", status == 0 ? "passes" : "FAILS ", outcome.failure.data());
+  }
+  return status == 0;
+}
+
+}  // namespace
+
+// The linker gives it the place of the server's main().
+int Main(int argc, char** argv) asm("__wrap_main");
+
+int Main(int /*argc*/, char** argv) {
+  Arguments arguments;
+  if (!ReadArguments(argv + 1, arguments)) {
+    std::fputs(kUsage, stderr);
+    return 2;
+  }
+  // An upgrade copies the environment, which would move later allocations.
+  *environ = nullptr;
+  ::setlinebuf(stdout);
+  void* const shared =
+      ::mmap(nullptr, sizeof(Outcome), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  CHECK(shared != MAP_FAILED);
+  const uint64_t began = RealSeconds();
+  uint64_t done = 0;
+  uint64_t failed = 0;
+  for (; done < arguments.seeds && RealSeconds() - began < arguments.seconds;
+       ++done, ++arguments.run.seed)
+    failed += !Passes(arguments, *static_cast<Outcome*>(shared));
+  std::fprintf(stdout, "%" PRIu64 " of %" PRIu64 " seeds failed, in %" PRIu64 " s\n", failed, done,
+               RealSeconds() - began);
+  return failed == 0 ? 0 : 1;
+}
+
+}  // namespace martlet::simulator

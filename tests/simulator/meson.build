@@ -1,0 +1,28 @@
+# Whole servers on a simulated system: see docs/internals/simulator.md.
+simulator_libc = files('libc/descriptors.cpp', 'libc/files.cpp', 'libc/processes.cpp', 'libc/sockets.cpp',
+  'libc/threads.cpp')
+simulator_wraps = custom_target('simulator_wraps', input: simulator_libc, output: 'wraps.txt', capture: true,
+  command: ['sed', '-n', '/^WRAP(/{s/,.*//;s/WRAP(/--wrap=/p}', '@INPUT@'])
+simulator_os = static_library('simulator_os', simulator_libc,
+  'os/events.cpp', 'os/file_system.cpp', 'os/heap.cpp', 'os/process.cpp', 'os/scheduler.cpp', 'os/socket.cpp',
+  'os/trace.cpp',
+  dependencies: [precompiled_dep, fiber_dep], override_options: warm_options + one_block)
+
+simulator = executable('simulator', 'deployment.cpp', 'faults.cpp', 'main.cpp', 'node.cpp', 'run.cpp',
+  'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
+  'workloads/batches.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
+  'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/pub_sub.cpp',
+  'workloads/service.cpp', 'workloads/stream.cpp',
+  objects: martlet_server.extract_all_objects(recursive: false),
+  link_whole: [simulator_os, delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
+  # The C++ library is linked in, so that its threads, clocks and files are replaced too.
+  link_args: ['-static-libstdc++', '-Wl,--wrap=main,@' + simulator_wraps.full_path(),
+              '-no-pie', '-Wl,--section-start=hash_seed=0x20000000'],
+  link_depends: simulator_wraps,
+  dependencies: [precompiled_dep, server_dep], override_options: cold_options + one_block)
+
+foreach part : ['1/2', '2/2']
+  test('simulator_' + part[0], python3,
+    args: [pytest, files('test_simulator.py'), '--simulator', simulator, '--part', part],
+    suite: ['integration', 'always'])
+endforeach

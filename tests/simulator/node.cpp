@@ -1,0 +1,87 @@
+#include "node.h"
+
+#include <csignal>
+
+#include <absl/strings/match.h>
+
+#include "ops/upgrade_request.h"
+#include "os/trace.h"
+
+namespace martlet::simulator {
+namespace {
+
+constexpr const char* kConfigPath = "/server.conf";
+constexpr Time kOperatorTimeout = 150 * kSecond;
+
+}  // namespace
+
+class Node::Console final : public File {
+ public:
+  explicit Console(Node& node) : node_(node) {}
+
+  int64_t Write(std::string_view bytes) override {
+    for (const char c : bytes)
+      c == '\n' ? node_.OnLog(std::exchange(line_, {})) : line_.push_back(c);
+    return std::ssize(bytes);
+  }
+  struct stat Stat() const override {
+    return Inode().Stat();
+  }
+
+ private:
+  Node& node_;
+  std::string line_;
+};
+
+void Node::OnLog(const std::string& line) {
+  Trace(host.name, line);
+  if (absl::StrContains(line, "[FTL]") || absl::StrContains(line, "Failed to reload"))
+    Fail("a server fails", host.name + " " + line);
+  if (absl::StrContains(line, "Upgraded from") || absl::StrContains(line, "[ERR] Upgrade")) {
+    upgrade_result_ = line;
+    Wake(&upgrade_result_);
+  }
+}
+
+void Node::Start() {
+  host.has_power = true;
+  host.disk.Install(kProgramPath, "");
+  host.disk.Install(kConfigPath, config);
+  is_stopping_ = false;
+  process_ = &Process::Add(host);
+  const auto console = std::make_shared<Console>(*this);
+  for (int fd = 0; fd < 3; ++fd) process_->OpenAs(fd, {console});
+  process_->Execute({kProgramPath, "-c", kConfigPath}, {});
+  StartThread(nullptr, [this, own = process_] {
+    while (!own->exit_status) Wait(own);
+    if (own == process_ && !is_stopping_) Fail("a server ends by itself", host.name);
+  });
+}
+
+void Node::Stop(int signal) {
+  is_stopping_ = true;
+  if (signal == SIGKILL) return process_->Exit(SIGKILL);
+  process_->signals->Add(signal);
+  Wait(process_, Now() + kOperatorTimeout);
+  if (process_->exit_status != 0) Fail("a server does not stop cleanly", host.name);
+}
+
+void Node::CutPower() {
+  host.has_power = false;
+  Stop(SIGKILL);
+  host.disk.CutPower();
+}
+
+void Node::Reload(const std::string& lines) {
+  host.disk.Install(kConfigPath, config + lines);
+  process_->signals->Add(SIGHUP);
+}
+
+std::string Node::Upgrade() {
+  process_->signals->Add(ops::UpgradeSignal(),
+                         ops::UpgradeRequest::Numbered(++upgrades_, false).id);
+  if (!Wait(&upgrade_result_, Now() + kOperatorTimeout)) Fail("an upgrade does not end", host.name);
+  return upgrade_result_;
+}
+
+}  // namespace martlet::simulator

@@ -1,0 +1,46 @@
+// One server of a deployment, as its operator handles it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "os/process.h"
+
+namespace martlet::simulator {
+
+inline constexpr uint16_t kClientPort = 4222;
+inline constexpr uint16_t kMonitorPort = 8222;
+inline constexpr uint16_t kMqttPort = 1883;
+
+/// The run fails if it logs a fatal error, or ends without being told to.
+class Node {
+ public:
+  explicit Node(const std::string& name) : host(Host::Add(name)) {}
+
+  void Start();
+  /// With SIGKILL, SIGTERM or SIGUSR2. Waits for its end.
+  void Stop(int signal);
+  void CutPower();
+  /// With `lines` behind `config`.
+  void Reload(const std::string& lines);
+  /// In place. Returns the line of the log that tells the result.
+  std::string Upgrade();
+  Process& process() const { return *process_; }
+
+  Host& host;
+  std::string config;
+  /// How its clients reach the streams.
+  std::string api_prefix = "$JS.API.";
+
+ private:
+  class Console;
+
+  void OnLog(const std::string& line);
+
+  Process* process_ = nullptr;
+  bool is_stopping_ = false;
+  uint32_t upgrades_ = 0;
+  std::string upgrade_result_;
+};
+
+}  // namespace martlet::simulator

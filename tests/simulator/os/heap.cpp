@@ -1,0 +1,107 @@
+#include "os/heap.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstdint>
+#include <cstring>
+#include <new>
+#include <sys/mman.h>
+
+#include <absl/hash/hash.h>
+
+#include "base/check.h"
+
+// Abseil seeds its hashes with this address. The linker puts the section in a fixed place.
+[[gnu::section("hash_seed")]] const void* const absl::hash_internal::MixingHashState::kSeed =
+    &kSeed;
+
+namespace martlet::simulator {
+namespace {
+
+constexpr uintptr_t kRegionBytes = uintptr_t{1} << 36;
+constexpr size_t kChunkBytes = size_t{64} << 20;
+// New and freed memory is overwritten so far, so that most uses of it crash.
+constexpr size_t kPoisonedBytes = 1024;
+constexpr uint32_t kInUse = 0xA110CA7E;
+
+struct alignas(16) Header {
+  char* block;  // while it is free, the next such header
+  uint32_t size_class;
+  uint32_t state;
+};
+
+uintptr_t next_mapping = kRegionBytes;
+char* unused = nullptr;
+size_t unused_bytes = 0;
+std::array<char*, 256> free_blocks;
+
+// Four classes for each power of two, from 64 bytes on.
+size_t BytesOf(uint32_t size_class) { return size_t{4 + size_class % 4} << (4 + size_class / 4); }
+
+uint32_t ClassOf(size_t bytes) {
+  auto size_class = static_cast<uint32_t>(4 * std::bit_width(bytes >> 7U));
+  while (BytesOf(size_class) < bytes) ++size_class;
+  return size_class;
+}
+
+char* NewBlock(size_t bytes) {
+  if (bytes > unused_bytes) {
+    unused_bytes = std::max(bytes, kChunkBytes);
+    unused = static_cast<char*>(::mmap(nullptr, unused_bytes, PROT_READ | PROT_WRITE,
+                                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0));
+    CHECK(unused != MAP_FAILED);
+  }
+  unused_bytes -= bytes;
+  unused += bytes;
+  return unused - bytes;
+}
+
+void* Allocate(size_t bytes, size_t alignment) {
+  alignment = std::max(alignment, sizeof(Header));
+  const uint32_t size_class = ClassOf(bytes + alignment);
+  char* block = free_blocks[size_class];
+  if (block == nullptr) {
+    block = NewBlock(BytesOf(size_class));
+  } else {
+    free_blocks[size_class] = reinterpret_cast<Header*>(block)->block;
+  }
+  char* const memory = block + alignment - (reinterpret_cast<uintptr_t>(block) & (alignment - 1));
+  reinterpret_cast<Header*>(memory)[-1] = {block, size_class, kInUse};
+  return std::memset(memory, 0xCD, std::min(bytes, kPoisonedBytes));
+}
+
+void Free(void* memory) {
+  if (memory == nullptr) return;
+  const Header header = static_cast<Header*>(memory)[-1];
+  CHECK(header.state == kInUse);
+  std::memset(header.block, 0xDD, std::min(BytesOf(header.size_class), kPoisonedBytes));
+  reinterpret_cast<Header*>(header.block)->block = free_blocks[header.size_class];
+  free_blocks[header.size_class] = header.block;
+}
+
+}  // namespace
+
+void RestartHeap() {
+  next_mapping = 2 * kRegionBytes;
+  unused_bytes = 0;
+  free_blocks = {};
+}
+
+void* NextMapping(size_t bytes) {
+  constexpr size_t kStepBytes = size_t{2} << 20;  // the gap guards stacks
+  const uintptr_t address = next_mapping;
+  next_mapping += (bytes / kStepBytes + 2) * kStepBytes;
+  return reinterpret_cast<void*>(address);  // NOLINT(performance-no-int-to-ptr)
+}
+
+}  // namespace martlet::simulator
+
+// The library's other forms call these.
+void* operator new(size_t bytes) { return martlet::simulator::Allocate(bytes, 1); }
+void* operator new(size_t bytes, std::align_val_t alignment) {
+  return martlet::simulator::Allocate(bytes, static_cast<size_t>(alignment));
+}
+void operator delete(void* memory) noexcept { martlet::simulator::Free(memory); }
+void operator delete(void* memory, size_t) noexcept { martlet::simulator::Free(memory); }
+void operator delete(void* memory, std::align_val_t) noexcept { martlet::simulator::Free(memory); }

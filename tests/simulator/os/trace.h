@@ -1,0 +1,27 @@
+// What a run tells about itself. Nothing here allocates, so tracing does not change the run.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+
+namespace martlet::simulator {
+
+enum class Detail : uint8_t { kNone, kEvents, kTraffic };
+
+/// Shared with the parent process.
+struct Outcome {
+  uint64_t hash = 0;  // of all traffic and its times
+  uint64_t bytes = 0;
+  std::array<char, 1024> failure = {};
+};
+
+void BeginTrace(Detail detail, Outcome& outcome);
+void Trace(std::string_view who, std::string_view text);
+void TraceTraffic(std::string_view connection, std::string_view bytes);
+uint64_t TrafficBytes();
+
+/// Ends the run. `rule` is the same for all failures of a kind.
+[[noreturn]] void Fail(std::string_view rule, std::string_view details);
+
+}  // namespace martlet::simulator

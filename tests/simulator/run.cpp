@@ -1,0 +1,85 @@
+#include "run.h"
+
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "faults.h"
+#include "os/heap.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+// Retransmissions, redials, elections and the clients' timeouts may follow each other.
+constexpr Time kRecoveryTime = 20 * kSecond;
+
+void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
+  const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
+  for (const Workload& workload : kWorkloads) {
+    const bool is_picked = chance.OneIn(7) || &workload == certain;
+    if (only.empty() ? !is_picked : only != workload.name) continue;
+    Trace("plan", workload.name);
+    tasks.Start([&](Chance& own) { workload.run(world, own); });
+  }
+}
+
+// A message that circles, or a request that is repeated for ever, would be far above heartbeats.
+void CheckSilence(const World& world) {
+  constexpr uint64_t kBytesOfPair = 20'000;
+  const size_t servers = world.deployment.all.size();
+  Sleep(kSecond);
+  const uint64_t before = TrafficBytes();
+  Sleep(2 * kSecond);
+  if (const uint64_t bytes = TrafficBytes() - before;
+      bytes > kBytesOfPair * servers * (servers - 1))
+    Fail("traffic goes on", absl::StrCat(bytes, " bytes in 2 s"));
+}
+
+void CheckInterestEnds(World& world, Chance& chance) {
+  NatsClient client(world, chance, "last");
+  for (const char* const subject : {"events.a", "echo", "watched", "sensors.a"})
+    client.Request(subject, "", /*no responders*/ {503});
+}
+
+void RunWorld(Chance& chance, const RunOptions& options) {
+  const Faults faults =
+      chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned, Faults::kPlanned,
+                   Faults::kAll, Faults::kAll, Faults::kAll, Faults::kAll});
+  World world(chance.Fork(), options.faults.value_or(faults));
+  world.is_strict = options.is_strict;
+  for (Node* const node : world.deployment.all) {
+    node->host.disk.ignores_syncs = options.ignores_syncs;
+    node->Start();
+    Sleep(chance.Spread(kMicrosecond, 300 * kMillisecond));
+  }
+  AwaitHealth(world);
+  Sleep(3 * kSecond);  // /healthz does not wait for all routes, gateways and leaf links
+
+  Tasks workloads(chance);
+  StartWorkloads(world, chance, options.workload, workloads);
+  Sleep(kInterestTime);
+  InjectFaults(world, chance);
+  if (world.calm_from == kNever) {
+    world.calm_from = Now() + kRecoveryTime;
+    Sleep(kRecoveryTime);
+    Trace("FAULT", "the time for recovery is over");
+  }
+  AwaitHealth(world);
+  world.ends_at = Now() + 2 * kSecond;
+  workloads.JoinAll();
+  CheckSilence(world);
+  CheckInterestEnds(world, chance);
+}
+
+}  // namespace
+
+void RunSeed(const RunOptions& options) {
+  RestartHeap();
+  Chance chance(options.seed);
+  OsChance() = chance.Fork();
+  At(1000 * kSecond, [] { Fail("the run does not end", ""); });
+  Simulate([&] { RunWorld(chance, options); });
+}
+
+}  // namespace martlet::simulator

@@ -1,0 +1,47 @@
+"""Whole servers from a seed: see docs/internals/simulator.md."""
+import subprocess
+
+import pytest
+
+import fresh_seeds
+
+FRESH_SEEDS = 200
+
+
+@pytest.fixture
+def simulate(request):
+    def run(*arguments, **options):
+        command = [request.config.getoption("--simulator"), *map(str, arguments)]
+        return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                              **options)
+    return run
+
+
+def verdicts(done):
+    return [line for line in done.stdout.splitlines() if line.startswith("seed ")]
+
+
+@pytest.mark.parametrize("seed", range(fresh_seeds.fresh_seed(1), fresh_seeds.fresh_seed(1) + FRESH_SEEDS))
+def test_fresh_seed(simulate, seed):
+    done = simulate("--seed", seed)
+    assert done.returncode == 0, f"{done.stdout}To repeat it: {' '.join(done.args)} --trace"
+
+
+@pytest.mark.parametrize("faults", ["planned", "all"])
+def test_a_seed_repeats_alone_with_a_trace_and_in_another_environment(simulate, faults):
+    first = fresh_seeds.fresh_seed(1)
+    together = verdicts(simulate("--faults", faults, "--seed", first, "--seeds", 3))
+    assert len({line.split()[3] for line in together}) == 3
+    for seed, verdict in enumerate(together, first):
+        assert verdicts(simulate("--faults", faults, "--seed", seed, "--trace", env={"A": "b" * 999})) == [verdict]
+
+
+def test_it_notices_disks_that_ignore_syncs(simulate):
+    options = ("--faults", "all", "--workload", "kv", "--seed")
+    seed = next(seed for seed in range(1, 200) if simulate("--ignore-syncs", *options, seed).returncode == 1)
+    assert simulate(*options, seed).returncode == 0
+
+
+def test_a_wrong_option_is_refused(simulate):
+    for words in ["--seed"], ["--seed", "1x"], ["--faults", "some"], ["--workload", "none"], ["--other", "all"]:
+        assert simulate(*words).returncode == 2

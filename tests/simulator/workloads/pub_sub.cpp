@@ -1,0 +1,109 @@
+// Core messages arrive once and in their publisher's order, at one member of a queue group, and
+// never where accounts or permissions forbid it.
+#include <deque>
+#include <map>
+#include <set>
+
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+class PubSub {
+ public:
+  explicit PubSub(World& world) : world_(world) {}
+
+  void Run(Chance& chance) {
+    Tasks tasks(chance);
+    for (Audience& audience : audiences_) {
+      for (int64_t left = audience.queue.empty() ? 1 : chance.Between(1, 3); left > 0; --left)
+        tasks.Start([&, left](Chance& own) { Subscribe(own, audience, left); });
+    }
+    Sleep(kInterestTime);
+    for (const char* const user : {"app", "limited"})
+      tasks.Start([=, this](Chance& own) { Publish(own, user); });
+    tasks.JoinAll();
+    for (const Audience& audience : audiences_) CheckComplete(audience);
+  }
+
+ private:
+  struct Sent {
+    Time at;
+    std::string user;
+    bool is_secret;
+  };
+  // Gets each message once.
+  struct Audience {
+    bool MayGet(const Sent& sent) const {
+      return user != "stranger" &&
+             !(sent.is_secret && (user == "limited" || sent.user == "limited"));
+    }
+    std::string Name() const { return user + "-" + (queue.empty() ? "sub" : queue); }
+
+    std::string user;
+    std::vector<std::string> filters;
+    std::string queue;
+    std::set<uint64_t> received;
+  };
+
+  void Publish(Chance& chance, const std::string& user) {
+    NatsClient client(world_, chance, user + "-pub", user);
+    for (; world_.is_running(); client.Think()) {
+      for (int64_t left = chance.Spread(1, 12); left > 0; --left) {
+        const std::string subject =
+            chance.Pick({"events.a", "events.b", "events.a", "events.secret"});
+        client.Publish(subject, Padded(std::to_string(sent_.size()), chance));
+        sent_.push_back({Now(), user, subject == "events.secret"});
+      }
+    }
+    client.Flush();
+  }
+
+  void Subscribe(Chance& chance, Audience& audience, int64_t member) {
+    NatsClient client(world_, chance, absl::StrCat(audience.Name(), member), audience.user);
+    std::map<std::string, uint64_t> latest;  // by publisher
+    const auto receive = [&](const Message& message) {
+      const std::string what = client.Label() + " " + message.subject + " " + message.Id();
+      const uint64_t id = ToNumber(message.body);
+      if (id >= sent_.size() || !audience.MayGet(sent_[id])) Fail("a forbidden message", what);
+      const Sent& sent = sent_[id];
+      const bool is_new = audience.received.insert(id).second;
+      if (!world_.IsCalmSince(sent.at)) return;
+      if (!is_new) Fail("a message comes twice", what);
+      if (std::exchange(latest[sent.user], id) > id) Fail("a message is out of order", what);
+    };
+    for (const std::string& filter : audience.filters)
+      client.Subscribe(filter + " " + audience.queue, receive);
+    while (world_.is_running()) client.Idle(kSecond);
+    client.Idle(kInterestTime);
+  }
+
+  void CheckComplete(const Audience& audience) const {
+    for (uint64_t id = 0; id < sent_.size(); ++id) {
+      const Sent& sent = sent_[id];
+      if (world_.WasCalmAt(sent.at) && audience.MayGet(sent) && !audience.received.contains(id)) {
+        Fail("a message is lost", absl::StrCat(audience.Name(), " lacks ", id, " of ",
+                                               static_cast<double>(sent.at) / kSecond));
+      }
+    }
+  }
+
+  World& world_;
+  std::vector<Sent> sent_;
+  std::vector<Audience> audiences_ = {{"app", {"events.>"}},
+                                      {"app", {"events.a", "events.b", "*.secret"}, "workers"},
+                                      {"limited", {"events.*"}},
+                                      {"importer", {"app.events.*"}},
+                                      {"importer", {"app.events.*"}, "readers"},
+                                      {"stranger", {">"}}};
+};
+
+}  // namespace
+
+void RunPubSub(World& world, Chance& chance) { PubSub(world).Run(chance); }
+
+}  // namespace martlet::simulator

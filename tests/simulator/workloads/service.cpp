@@ -1,0 +1,43 @@
+// A request to a queue group gets its own answer once, also from a new connection and another
+// account.
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+void Respond(World& world, Chance& chance, const std::string& name) {
+  NatsClient client(world, chance, name);
+  client.Subscribe("echo echoes",
+                   [&](const Message& request) { client.Publish(request.reply, request.body); });
+  while (world.is_running()) client.Idle(kSecond);
+  client.Idle(kInterestTime);
+}
+
+void Call(World& world, Chance& chance, const std::string& user) {
+  for (int number = 0; world.is_running(); ++number) {
+    NatsClient client(world, chance, absl::StrCat(user, "-caller", number), user);
+    for (; world.is_running() && !chance.OneIn(10); client.Think()) {
+      const std::string body = Padded(std::to_string(Now()), chance);
+      const std::optional<Message> answer = client.Request("echo", body);
+      if (answer && answer->body != body) Fail("another's answer", client.Label());
+    }
+  }
+}
+
+}  // namespace
+
+void RunService(World& world, Chance& chance) {
+  Tasks tasks(chance);
+  for (int64_t left = chance.Between(1, 3); left > 0; --left)
+    tasks.Start([&, left](Chance& own) { Respond(world, own, absl::StrCat("echo", left)); });
+  Sleep(kInterestTime);
+  for (const char* const user : {"app", "importer"})
+    tasks.Start([&, user](Chance& own) { Call(world, own, user); });
+  tasks.JoinAll();
+}
+
+}  // namespace martlet::simulator

@@ -1,0 +1,189 @@
+// What a stream has acknowledged is stored once, in order, and under that sequence for good.
+// Workers get all of it, and nothing again after a confirmed ack. A mirror or source ends with the
+// same.
+#include <map>
+
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+class StreamWorkload {
+ public:
+  StreamWorkload(World& world, Chance& chance)
+      : world_(world),
+        chance_(chance),
+        retention_(chance.Pick({"limits", "limits", "workqueue", "interest"})),
+        has_copy_(retention_ == "limits" && chance.OneIn(2)) {}
+
+  void Run() {
+    Create();
+    Tasks writers(chance_);
+    Tasks workers(chance_);
+    for (int64_t left = chance_.Between(1, 2); left > 0; --left) {
+      writers.Start([=, this](Chance& own) { Write(own, absl::StrCat("writer", left)); });
+      workers.Start([=, this](Chance& own) { Work(own, absl::StrCat("worker", left)); });
+    }
+    if (retention_ == "limits") workers.Start([this](Chance& own) { Watch(own); });
+    writers.JoinAll();
+    written_at_ = Now();
+    workers.JoinAll();
+    CheckDelivered();
+    CheckStored();
+  }
+
+ private:
+  void Create() {
+    CreateStream(
+        world_, chance_,
+        {"LOG",
+         absl::StrCat(R"("subjects":["log.*"],"duplicate_window":3600000000000,"retention":")",
+                      retention_, "\",", world_.PickStorage(chance_))});
+    NatsClient(world_, chance_, "create-work")
+        .CreateConsumer("LOG", "work", R"("ack_policy":"explicit","ack_wait":3000000000)");
+    if (has_copy_)
+      CreateStream(
+          world_, chance_,
+          {"COPY", chance_.Pick({R"("mirror":{"name":"LOG"})", R"("sources":[{"name":"LOG"}])"})});
+    Sleep(kInterestTime);
+  }
+
+  void Observe(uint64_t sequence, const std::string& id) {
+    const std::string what = absl::StrCat(id, " as ", sequence);
+    if (ids_.try_emplace(sequence, id).first->second != id)
+      Fail("two messages have one sequence", what);
+    // A restart forgets the ids of messages that have left the stream.
+    const bool remembers = retention_ == "limits" || world_.IsCalmSince(0);
+    if (sequences_.try_emplace(id, sequence).first->second != sequence && remembers)
+      Fail("a message is stored twice", what);
+  }
+
+  void Write(Chance& chance, const std::string& name) {
+    struct Publish {
+      std::string id;
+      std::string body;
+      uint64_t request;
+    };
+    NatsClient client(world_, chance, name);
+    // Without failures no id is needed.
+    const bool has_ids = chance.OneIn(2) || world_.faults == Faults::kAll;
+    const auto headers = [&](const std::string& id) {
+      return has_ids ? "Nats-Msg-Id: " + id + "\r\n" : "";
+    };
+    for (int count = 0; world_.is_running(); client.Think()) {
+      const Time began = Now();
+      uint64_t floor = ids_.empty() ? 0 : ids_.rbegin()->first;
+      std::vector<Publish> window(static_cast<size_t>(chance.Spread(1, 6)));
+      for (auto& [id, body, request] : window) {
+        id = absl::StrCat(name, "-", ++count);
+        body = Padded(id, chance);
+        request = client.StartRequest("log." + name, body, headers(id));
+      }
+      for (const auto& [id, body, request] : window) {
+        std::optional<Message> ack = client.FinishRequest(request);
+        if (!ack) ack = client.Retry("log." + name, body, {}, headers(id));
+        const uint64_t sequence = ack->Number("seq");
+        Observe(sequence, id);
+        if (sequence <= floor) Fail("a publish is out of order", id);
+        if (world_.IsCalmSince(began)) floor = sequence;
+      }
+    }
+  }
+
+  void Work(Chance& chance, const std::string& name) {
+    NatsClient client(world_, chance, name);
+    for (; written_at_ == kNever || !IsAllAcknowledged(client); client.Idle(kMillisecond)) {
+      const Time began = Now();
+      const std::vector<Message> batch =
+          client.Fetch("LOG.work", chance.Spread(1, 30), chance.Spread(50 * kMillisecond, kSecond));
+      std::vector<uint64_t> acks;
+      for (const Message& message : batch) {
+        const uint64_t sequence = message.StreamSequence();
+        Observe(sequence, message.Id());
+        if (confirmed_.contains(sequence) && confirmed_[sequence] < began)
+          Fail("a delivery after its confirmed ack", client.Label() + " " + message.reply);
+        acks.push_back(client.StartRequest(message.reply, "+ACK"));
+      }
+      for (size_t at = 0; at < batch.size(); ++at) {
+        Time& confirmed = confirmed_.try_emplace(batch[at].StreamSequence(), kNever).first->second;
+        if (client.FinishRequest(acks[at])) confirmed = std::min(confirmed, Now());
+      }
+      if (batch.empty()) client.Think();
+    }
+  }
+
+  // Without acks, a failure may repeat or drop deliveries.
+  void Watch(Chance& chance) {
+    NatsClient client(world_, chance, "watcher");
+    uint64_t last = 0;
+    client.Subscribe("watched", [&](const Message& message) {
+      if (message.Status() != 0) return;
+      const uint64_t sequence = message.StreamSequence();
+      Observe(sequence, message.Id());
+      if (sequence != last + 1 && world_.IsCalmSince(0))
+        Fail("a watcher is out of step",
+             absl::StrCat(client.Label(), " ", sequence, " after ", last));
+      last = sequence;
+    });
+    client.CreateConsumer("LOG", "watch", R"("ack_policy":"none","deliver_subject":"watched")");
+    for (; written_at_ == kNever || last < ids_.rbegin()->first; client.Idle(kSecond)) {
+      if (Now() - kTimeout > written_at_)
+        Fail("a watcher gets no more", absl::StrCat(client.Label(), " after ", last));
+    }
+  }
+
+  bool IsAllAcknowledged(NatsClient& client) const {
+    const Message info = client.Retry("$JS.API.CONSUMER.INFO.LOG.work", "");
+    const uint64_t open = info.Number("num_pending") + info.Number("num_ack_pending");
+    if (open > 0 && Now() > written_at_ + 60 * kSecond) Fail("a consumer is stuck", info.body);
+    return open == 0;
+  }
+
+  void CheckDelivered() const {
+    for (const auto& [sequence, id] : ids_) {
+      if (!confirmed_.contains(sequence))
+        Fail("a message is not delivered", absl::StrCat(id, " as ", sequence));
+    }
+  }
+
+  void CheckStored() {
+    NatsClient client(world_, chance_, "stream-check");
+    client.Idle(kSecond);
+    const Message info = client.Retry("$JS.API.STREAM.INFO.LOG", "");
+    if (info.Number("state.last_seq") != ids_.size() ||
+        info.Number("state.messages") != (retention_ == "limits" ? ids_.size() : 0))
+      Fail("a stream has a wrong state",
+           absl::StrCat(ids_.size(), " known, ", JsonField(info.body, "state")));
+    if (retention_ == "limits") CheckReplay("LOG");
+    if (has_copy_) CheckReplay("COPY");
+  }
+
+  void CheckReplay(const std::string& stream) {
+    const std::vector<Message> stored = ReadStream(world_, chance_, stream);
+    if (stored.size() != ids_.size())
+      Fail("a replay differs", absl::StrCat(stream, " has ", stored.size(), " of ", ids_.size()));
+    for (auto known = ids_.begin(); const Message& message : stored) {
+      if (message.Id() != known++->second)
+        Fail("a replay differs", message.reply + " " + message.Id());
+    }
+  }
+
+  World& world_;
+  Chance& chance_;
+  const std::string retention_;
+  const bool has_copy_;
+  std::map<uint64_t, std::string> ids_;
+  std::map<std::string, uint64_t> sequences_;
+  std::map<uint64_t, Time> confirmed_;  // of all that were delivered
+  Time written_at_ = kNever;
+};
+
+}  // namespace
+
+void RunStream(World& world, Chance& chance) { StreamWorkload(world, chance).Run(); }
+
+}  // namespace martlet::simulator

@@ -1,0 +1,24 @@
+#include "workloads/workloads.h"
+
+#include "clients/nats_client.h"
+
+namespace martlet::simulator {
+
+void CreateStream(World& world, Chance& chance, const World::Stream& stream) {
+  NatsClient(world, chance, "create-" + stream.name)
+      .Retry("$JS.API.STREAM.CREATE." + stream.name, stream.Config(world.PickReplicas(chance)));
+  world.streams.push_back(stream);
+}
+
+std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name) {
+  constexpr int64_t kBatch = 200;
+  NatsClient client(world, chance, "read-" + name);
+  client.CreateConsumer(name, "replay", R"("ack_policy":"none")");
+  for (std::vector<Message> messages;;) {
+    const std::vector<Message> batch = client.Fetch(name + ".replay", kBatch, kSecond);
+    if (batch.empty()) return messages;
+    messages.insert(messages.end(), batch.begin(), batch.end());
+  }
+}
+
+}  // namespace martlet::simulator

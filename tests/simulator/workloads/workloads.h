@@ -1,0 +1,42 @@
+// Applications. Each runs while the world does, and then checks what its clients have seen.
+#pragma once
+
+#include <array>
+
+#include "clients/message.h"
+#include "world.h"
+
+namespace martlet::simulator {
+
+void RunPubSub(World& world, Chance& chance);
+void RunService(World& world, Chance& chance);
+void RunStream(World& world, Chance& chance);
+void RunKeyValue(World& world, Chance& chance);
+void RunBatches(World& world, Chance& chance);
+void RunWills(World& world, Chance& chance);
+void RunLifeCycle(World& world, Chance& chance);
+void RunMqtt(World& world, Chance& chance);
+
+struct Workload {
+  const char* name;
+  void (*run)(World& world, Chance& chance);
+};
+
+inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub},
+                                                            {"service", RunService},
+                                                            {"stream", RunStream},
+                                                            {"kv", RunKeyValue},
+                                                            {"lifecycle", RunLifeCycle},
+                                                            {"batches", RunBatches},
+                                                            {"wills", RunWills},
+                                                            {"mqtt", RunMqtt}});
+
+/// The operator then moves and scales it.
+void CreateStream(World& world, Chance& chance, const World::Stream& stream);
+/// REQUIRES: the world is calm.
+std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name);
+
+/// So long a new subscription may take to be known on all servers.
+inline constexpr Time kInterestTime = 2 * kSecond;
+
+}  // namespace martlet::simulator

@@ -1,0 +1,103 @@
+// What the clients and the faults of a run have in common.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "deployment.h"
+
+namespace martlet::simulator {
+
+enum class Faults : uint8_t {
+  kNone,
+  kPlanned,  // which clients must not notice
+  kAll,
+};
+
+struct World {
+  struct Stream {
+    std::string name;
+    std::string fields;  // of its configuration
+
+    std::string Config(int replicas) const {
+      return R"({"name":")" + name + R"(","num_replicas":)" + std::to_string(replicas) + "," +
+             fields + "}";
+    }
+  };
+
+  World(Chance chance, Faults its_faults) : deployment(chance.Fork()), faults(its_faults) {
+    if (faults == Faults::kPlanned && deployment.all == deployment.home &&
+        deployment.home.size() > 1 && chance.OneIn(3))
+      without_clients = chance.Pick(deployment.home);
+  }
+
+  /// Whether no failure can have touched what began at that time. All guarantees then hold.
+  bool IsCalmSince(Time time) const { return time >= calm_from; }
+  /// The same for something that was over within a few seconds.
+  bool WasCalmAt(Time time) const {
+    return IsCalmSince(time) || time + 3 * kSecond < first_failure;
+  }
+  bool is_running() const { return Now() < ends_at; }
+
+  /// Between two steps of a client. Most steps come around a fault, where they find the most.
+  Time ThinkTime(Chance& chance) const {
+    if (Now() >= busy_from && Now() < busy_until)
+      return chance.Spread(50 * kMicrosecond, 30 * kMillisecond);
+    const Time time = chance.Between(kMillisecond, kSecond);
+    return Now() < busy_from ? std::min(time, busy_from - Now()) : time;
+  }
+
+  int PickReplicas(Chance& chance) const {
+    const int wanted =
+        without_clients != nullptr ? chance.Pick({3, 5}) : chance.Pick({1, 2, 3, 3, 3, 5});
+    return std::min(wanted, static_cast<int>(deployment.home.size()));
+  }
+  const char* PickStorage(Chance& chance) const {
+    return chance.OneIn(4) && faults != Faults::kAll ? R"("storage":"memory")"
+                                                     : R"("storage":"file")";
+  }
+  Node& PickNode(Chance& chance, const std::vector<Node*>& nodes) const {
+    for (;;) {
+      if (Node* const node = chance.Pick(nodes); node != without_clients) return *node;
+    }
+  }
+
+  Deployment deployment;
+  const Faults faults;
+  /// Known faults fail the run too.
+  bool is_strict = false;
+  /// When each began.
+  std::vector<Time> upgrades;
+  /// Its restarts count as planned.
+  Node* without_clients = nullptr;
+  /// For the operator's step-downs and scaling.
+  std::vector<Stream> streams;
+  Time first_failure = kNever;
+  Time calm_from = 0;
+  Time busy_from = 0;
+  Time busy_until = 0;
+  Time ends_at = kNever;
+};
+
+/// Threads for clients. Each gets its own choices.
+class Tasks {
+ public:
+  explicit Tasks(Chance& chance) : chance_(chance.Fork()) {}
+
+  void Start(std::function<void(Chance&)> run) {
+    threads_.push_back(StartThread(
+        nullptr, [body = std::move(run), own = chance_.Fork()]() mutable { body(own); }));
+  }
+  void JoinAll() {
+    for (Thread* const thread : std::exchange(threads_, {})) Join(thread);
+  }
+
+ private:
+  Chance chance_;
+  std::vector<Thread*> threads_;
+};
+
+}  // namespace martlet::simulator
