@@ -204,8 +204,10 @@ const store::Subject* PrepareRemoval(const store::MessageLog& log, uint64_t sequ
                                      Context& context) {
   constexpr uint64_t kReadSteps = 64;
   const uint64_t reads = log.pager().section_reads();
+  const uint64_t loads = log.pager().loads();
   const store::Subject* const subject = log.PrepareRemoval(sequence);
-  context.steps += (log.pager().section_reads() - reads) * kReadSteps;
+  context.steps += (log.pager().section_reads() - reads) * kReadSteps +
+                   (log.pager().loads() - loads) * kLoadSteps;
   return subject;
 }
 

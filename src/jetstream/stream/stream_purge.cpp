@@ -67,9 +67,7 @@ class PurgeJob final : public StreamJob {
       for (const uint64_t sequence : found) {
         if (sequence >= end_) return true;
         if (!slice.has_room()) return false;
-        const uint64_t loads = log_.pager().loads();
         if (!stream_.PurgeOne(sequence)) return true;
-        stream_.context().steps += LoadStepsSince(loads);
         next_ = sequence + 1;
       }
       if (found.empty() || (found.size() < kBatch && load_steps == 0)) break;

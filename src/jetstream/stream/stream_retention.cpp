@@ -1,6 +1,7 @@
 #include "jetstream/stream/stream_retention.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,8 +20,15 @@ class StreamRetention::LimitsJob final : public StreamJob {
   bool Continue(const Slice& slice) override {
     const store::ReadCheck reads(owner_.log_);
     while (slice.has_room()) {
-      if (per_subject_) {
-        if (!owner_.RemoveExcessOf(subject_)) per_subject_ = !reads.failed() && FindSubject(slice);
+      if (per_subject_ && !is_listed_) {
+        ListSubjects(slice);
+      } else if (!excess_.empty()) {
+        RemoveOldest();
+        if (reads.failed()) {
+          per_subject_ = false;
+          excess_.clear();
+        }
+        is_listed_ = !excess_.empty();
       } else if (!owner_.RemoveExcess()) {
         --owner_.limits_jobs_;
         return true;
@@ -30,28 +38,48 @@ class StreamRetention::LimitsJob final : public StreamJob {
   }
 
  private:
-  // Moves on to a subject with too many messages, or as far as the slice allows. False: none is
-  // left.
-  bool FindSubject(const Slice& slice) {
+  bool HasExcess(const store::Subject& subject) const {
+    const int64_t limit = owner_.config_.max_messages_per_subject;
+    return limit > 0 && subject.messages() > static_cast<uint64_t>(limit);
+  }
+
+  // As many as the slice and the list allow.
+  void ListSubjects(const Slice& slice) {
+    constexpr size_t kListedMax = 32768;
     const int64_t limit = owner_.config_.max_messages_per_subject;
     const store::Subjects& subjects = owner_.log_.subjects();
-    if (limit <= 0 ||
-        owner_.log_.state().messages - subjects.size() < static_cast<uint64_t>(limit)) {
-      return false;
-    }
-    bool stopped = false;
-    subjects.ForEachFrom(subject_, [&](const store::Subject& subject) {
+    per_subject_ = false;
+    if (limit <= 0 || owner_.log_.state().messages - subjects.size() < static_cast<uint64_t>(limit))
+      return;
+    subjects.ForEachFrom(unlisted_, [&](const store::Subject& subject) {
+      is_listed_ = excess_.size() == kListedMax;
+      per_subject_ = is_listed_ || !slice.has_room();
       ++owner_.stream_.context().steps;
-      stopped = subject.messages() > static_cast<uint64_t>(limit) || !slice.has_room();
-      if (stopped) subject_ = subject.text();
-      return !stopped;
+      if (per_subject_) {
+        unlisted_ = subject.text();
+      } else if (HasExcess(subject)) {
+        excess_.emplace(subject.first(), subject.text());
+      }
+      return !per_subject_;
     });
-    return stopped;
+  }
+
+  // In the order of sequences, or each subject would page the same blocks in again.
+  void RemoveOldest() {
+    auto oldest = excess_.extract(excess_.begin());
+    ++owner_.stream_.context().steps;
+    if (!owner_.RemoveExcessOf(oldest.mapped())) return;
+    const store::Subject* const subject = owner_.log_.subjects().Find(oldest.mapped());
+    if (subject == nullptr || !HasExcess(*subject)) return;
+    oldest.key() = subject->first();
+    excess_.insert(std::move(oldest));
   }
 
   StreamRetention& owner_;
-  bool per_subject_;
-  std::string subject_;  // those before it are within the limit
+  bool per_subject_;                        // subjects are left to list
+  bool is_listed_ = false;                  // the list is worked off before it grows again
+  std::string unlisted_;                    // the first such subject
+  std::map<uint64_t, std::string> excess_;  // subjects by their first sequence
 };
 
 // A work queue keeps what nobody wants yet.

@@ -70,6 +70,10 @@ class ColdBlocks : public testing::Test {
     world_.Work();
     return world_.TakeSent("pull");
   }
+  uint64_t Blocks() {
+    return static_cast<uint64_t>(std::ranges::count_if(
+        disk_.Files(), [](const std::string& path) { return path.ends_with(".log"); }));
+  }
   const store::MessageLog& log() { return world_.Find("S")->log(); }
 
   store::SimulatedDisk disk_{1};
@@ -307,14 +311,33 @@ TEST_F(ColdBlocks, RemovingAFrequentSubjectLoadsEachBlockOnce) {
     Api("CONSUMER.CREATE.S.d",
         R"({"stream_name":"S","config":{"durable_name":"d","ack_policy":"all","filter_subject":"s.0"}})");
     Fill(6000);
-    const auto blocks = std::ranges::count_if(
-        disk_.Files(), [](const std::string& path) { return path.ends_with(".log"); });
+    const uint64_t blocks = Blocks();
     const uint64_t before = log().pager().loads();
     Api(operation, body);
     EXPECT_EQ(log().state().messages, 3000U);
     EXPECT_LE(log().pager().loads() - before, blocks * 3 / 2);
     Api("STREAM.DELETE.S");
   }
+}
+
+TEST_F(ColdBlocks, ALowerLimitPerSubjectLoadsEachBlockOnce) {
+  Configure("CREATE", "");
+  for (int at = 0; at < 6000; ++at) world_.Publish("s." + std::to_string(at % 3), "x");
+  Wait();
+  const uint64_t blocks = Blocks();
+  const uint64_t before = log().pager().loads();
+  Configure("UPDATE", R"(,"max_msgs_per_subject":100)");
+  EXPECT_EQ(log().state().messages, 300U);
+  EXPECT_LE(log().pager().loads() - before, blocks);
+}
+
+TEST_F(ColdBlocks, ALowerLimitReachesMoreSubjectsThanItListsAtOnce) {
+  Configure("CREATE", R"(,"storage":"memory")");
+  for (int at = 0; at < 80'000; ++at) world_.Publish("s." + std::to_string(at % 40'000), "x");
+  Wait();
+  Configure("UPDATE", R"(,"storage":"memory","max_msgs_per_subject":1)");
+  EXPECT_EQ(log().state().messages, 40'000U);
+  EXPECT_EQ(log().state().first_sequence, 40'001U);
 }
 
 TEST_F(ColdBlocks, ARollupThatCouldNotFinishIsRefused) {
