@@ -75,8 +75,18 @@ bool MessageFinder::Next(const store::SubjectFilter& filter, uint64_t from,
   return false;
 }
 
+// A message that waits for the disk may have replaced a confirmed one, so "not found" would be
+// wrong.
+uint64_t MessageFinder::CheckLast(uint64_t sequence) {
+  if (context_.stream != nullptr && context_.stream->IsHidden(sequence)) {
+    is_last_hidden_ = true;
+    context_.disk->SetError(context_.engine.disk_failure, 0);
+  }
+  return sequence;
+}
+
 bool MessageFinder::Last(std::string_view filter, uint64_t up_to, store::StoredMessage& message) {
-  while (Read(log_.Last(filter, up_to), message)) {
+  while (Read(CheckLast(log_.Last(filter, up_to)), message)) {
     const ExpiryRules* const rules = ExpiredBy(message);
     if (rules == nullptr) return true;
     if (rules->is_in_order()) break;
@@ -88,6 +98,7 @@ bool MessageFinder::Last(std::string_view filter, uint64_t up_to, store::StoredM
 std::vector<uint64_t> MessageFinder::LastOfEach(const store::SubjectFilter& filter, uint64_t up_to,
                                                 size_t limit) {
   std::vector<uint64_t> found = log_.LastOfEach(filter, up_to, limit);
+  if (!found.empty()) CheckLast(found.back());
   // A list that was cut short must not look complete.
   if (!may_meet_expired_ || found.size() >= limit) return found;
   store::StoredMessage message;

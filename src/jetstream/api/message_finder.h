@@ -25,7 +25,7 @@ class MessageFinder {
   explicit MessageFinder(Context& context, const StreamConfig* origin = nullptr);
 
   const store::MessageLog& log() const { return log_; }
-  bool failed() const { return reads_.failed(); }
+  bool failed() const { return reads_.failed() || is_last_hidden_; }
 
   /// For a request for one message.
   bool Find(const GetRequest& request, store::StoredMessage& message);
@@ -43,6 +43,8 @@ class MessageFinder {
 
  private:
   bool Read(uint64_t sequence, store::StoredMessage& message);
+  /// Returns its argument.
+  uint64_t CheckLast(uint64_t sequence);
   uint64_t NextSequence(const store::SubjectFilter& filter, uint64_t from);
   /// Null: it has not expired.
   const ExpiryRules* ExpiredBy(const store::StoredMessage& message) const;
@@ -56,6 +58,7 @@ class MessageFinder {
   Slice slice_{context_};
   std::vector<uint64_t> ahead_;  // the last one first
   bool has_all_ahead_ = false;
+  bool is_last_hidden_ = false;
 };
 
 }  // namespace martlet::jetstream

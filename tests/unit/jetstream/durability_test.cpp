@@ -157,6 +157,25 @@ TEST(Durability, NobodyHearsOfAMessageWhileTheDiskRefusesIt) {
   EXPECT_EQ(delivered[0].body, "kept");
 }
 
+TEST(Durability, AKeyWhoseOverwriteHasFailedIsNotReportedAsMissing) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world, R"(,"max_msgs_per_subject":1)");
+  world.Ask("s.a", "confirmed");
+  world.Ask("s.b", "other");
+  disk.FailAfter(0);
+  ASSERT_NE(world.Ask("s.a", "refused").find("10077"), std::string::npos);
+  for (const char* const body : {R"({"last_by_subj":"s.a"})", R"({"multi_last":["s.*"]})"})
+    EXPECT_NE(world.Ask("$JS.API.DIRECT.GET.S", body).find("500"), std::string::npos) << body;
+  EXPECT_NE(
+      world.Ask("$JS.API.STREAM.MSG.GET.S", R"({"last_by_subj":"s.a"})").find("simulated fault"),
+      std::string::npos);
+  EXPECT_EQ(world.Ask("$JS.API.DIRECT.GET.S.s.b", ""), "other");
+  disk.Heal();
+  world.Pass(2 * kSecondNs);
+  EXPECT_EQ(world.Ask("$JS.API.DIRECT.GET.S.s.a", ""), "refused");
+}
+
 TEST(Durability, TheLastIdIsThatOfTheLastMessageHoweverOld) {
   store::SimulatedDisk disk(1);
   World world(&disk);
