@@ -146,7 +146,8 @@ void Leadership::FollowConfig() {
 bool Leadership::Propose(bool at_once) {
   if (replica_.damage.RepairsGuesses() || !Holds()) return false;
   EntryBuilder& entry = pipeline_->entry();
-  entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen());
+  entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen() ||
+                  cluster_.hands_over());
   if (!at_once && replica_.now() < pipeline_->due()) return true;
   if (!pipeline_->Propose(replica_.now())) return false;
   if (entry.TakeDurablesChanged()) replica_.members.OnDurablesChanged();
