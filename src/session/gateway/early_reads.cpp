@@ -9,15 +9,14 @@
 #include "session/shard_context.h"
 #include "subject/ack_mark.h"
 #include "subject/domain.h"
+#include "subject/stream_reads.h"
 
 namespace martlet::session {
 
 bool EarlyReads::IsForOtherCluster(std::string_view subject) {
   const auto alias = subject::ParseDomainAlias(subject);
   if (alias) subject = alias->subject;
-  if (!subject.starts_with("$JS.API.CONSUMER.MSG.NEXT.") &&
-      !subject.starts_with("$JS.API.DIRECT.GET."))
-    return false;
+  if (!subject::IsPullOrDirectGet(subject)) return false;
   return std::ranges::any_of(directory_.Read(links_), [&](const LinkDirectory::Entry& link) {
     return alias ? link.gateway->ack_mark == subject::AckMarkOfDomain(alias->domain)
                  : link.gateway->shares_plain.load(std::memory_order_relaxed);

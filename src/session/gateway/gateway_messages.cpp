@@ -12,6 +12,7 @@
 #include "session/trace/traced_runs.h"
 #include "session/trace/tracer.h"
 #include "subject/cluster_scope.h"
+#include "subject/stream_reads.h"
 
 namespace martlet::session {
 namespace {
@@ -157,8 +158,10 @@ void GatewaySession::PublishAdmitted(proto::RouteOp op, subject::AccountId accou
                                      base::KeptMemory* memory, bool may_wait) {
   Message message = MessageOf(op, account, memory);
   subject::MatchCache::Memo memo;
-  if (Unqualify(op.subject)) {
-    message.subject = plain_subject_;
+  const bool is_qualified = Unqualify(op.subject);
+  if (is_qualified) message.subject = plain_subject_;
+  // A cluster without JetStream sends the plain subject.
+  if (is_qualified || (!own_domain_.empty() && subject::IsPullOrDirectGet(op.subject))) {
     // An ack that waited could reach a later consumer of the same name.
     if (may_wait && !op.subject.starts_with(subject::AckSubject::kRoot) &&
         (unmatched_.Has(op.subject) ||
@@ -187,7 +190,9 @@ void GatewaySession::OnUnmatchedTimer() {
   unmatched_.Release(
       context().now_ns,
       [&](subject::AccountId account, std::string_view subject) {
-        return !Unqualify(subject) || !context().cache.Match(account, plain_subject_).empty();
+        return !context()
+                    .cache.Match(account, Unqualify(subject) ? plain_subject_ : subject)
+                    .empty();
       },
       [&](subject::AccountId account, const proto::RouteOp& op, uint64_t /*sender*/) {
         PublishAdmitted(op, account, nullptr, false);

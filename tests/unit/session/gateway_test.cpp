@@ -229,6 +229,16 @@ TEST_F(GatewayTest, MessagesForThisJetStreamWaitForInterestThatIsOnItsWay) {
             "MSG $KV.b.k 1 1\r\n2\r\n");
 }
 
+TEST_F(GatewayTest, APlainPullFromAClusterWithoutJetStreamWaitsToo) {
+  Feed(Inbound("B", {.shares_plain = true, .has_domain = true}),
+       "RMSG $G $JS.API.CONSUMER.MSG.NEXT.S.c in 1\r\n1\r\n");
+  world().Advance(100);
+  Client& streams = world().Connect(1);
+  Feed(streams, "SUB $JS.API.CONSUMER.MSG.NEXT.S.c 2\r\n");
+  world().Advance(10);
+  EXPECT_EQ(streams.Take(), "MSG $JS.API.CONSUMER.MSG.NEXT.S.c 2 in 1\r\n1\r\n");
+}
+
 TEST_F(GatewayTest, ARequestHasNoRespondersAfterItsWaitOrWithoutRoom) {
   Gateway& out = Outbound("B");
   Feed(out, "RS+ $G late\r\nRS+ $G surplus\r\n");
