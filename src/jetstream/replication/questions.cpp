@@ -1,6 +1,7 @@
 #include "jetstream/replication/questions.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -64,14 +65,17 @@ Questions::Answers Questions::Ask(const std::vector<ServerId>& servers, note::Qu
   EngineContext& engine = cluster_.engine();
   question.token = engine.random.Next();
   const Answers& answers = open_[question.token];
-  for (const ServerId server : servers) {
-    if (cluster_.servers().IsOnline(server)) cluster_.notes().Send(server, question);
-  }
-  engine.Await(kTimeoutMs, [&] {
-    return std::ranges::all_of(servers, [&](ServerId one) {
-      return answers.contains(one) || !cluster_.servers().IsOnline(one);
-    });
-  });
+  std::map<ServerId, uint64_t> uptimes;
+  // Again after an upgrade in place, whose pause drops notes and is too short to seem offline.
+  const auto is_pending = [&](ServerId server) {
+    if (answers.contains(server) || !cluster_.servers().IsOnline(server)) return false;
+    const note::Status* const status = cluster_.servers().StatusOf(server);
+    const uint64_t uptime_ms = status == nullptr ? 0 : status->uptime_ms;
+    if (std::exchange(uptimes.try_emplace(server, UINT64_MAX).first->second, uptime_ms) > uptime_ms)
+      cluster_.notes().Send(server, question);
+    return true;
+  };
+  engine.Await(kTimeoutMs, [&] { return std::ranges::count_if(servers, is_pending) == 0; });
   return std::move(open_.extract(question.token).mapped());
 }
 
