@@ -204,6 +204,11 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
   if (endpoint == std::end(kSystemEndpoints)) return;
   const bool is_for_all = endpoint->perform == &RescueMeta;
   if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
+  // Without a leader, it cannot tell whether one has answered: if it has just started, or if the
+  // election of a step-down has overtaken the note of the transfer.
+  const bool is_in_doubt = cluster.uptime_ms() < RequestRouter::kKeepMs ||
+                           (endpoint->perform == &StepDownMeta && cluster.keeps_up_with_meta());
+  if (!is_for_all && !cluster.meta().group().is_leader() && is_in_doubt) return;
   // A late copy of a step-down meets the election that it has caused.
   const uint64_t key = MessageKey(message, kUnmarkedSeed);
   if (!is_for_all && cluster.meta().transfer().WasPerformed(key)) return;

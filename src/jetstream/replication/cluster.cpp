@@ -200,7 +200,7 @@ void Cluster::Stop() {
 
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
-  if (replicas_.has_transfers()) return false;
+  if (replicas_.has_transfers() || router_.OwesAnswers()) return false;
   if (!meta_) return !replicas_.leads_any();
   const raft::Group& meta = meta_->group.group();
   // It may be the successor that is being elected. Without it the others would wait for a timeout.

@@ -138,11 +138,12 @@ std::string Replica::Unfitness() const {
 }
 
 // A leader that is about to stop hands over in its turn, so that no entry is in doubt. So does a
-// successor whose leader has already stopped serving.
+// successor whose leader has already stopped serving, and the first leader of a new stream: once it
+// is elected, only it has the request to answer.
 void Replica::UpdateEligibility() {
   const bool is_fit = Unfitness().empty();
-  group_->SetEligible(
-      is_fit && (leads() || incoming.is_active() || !cluster_.hands_over() || !has_other_voters()));
+  group_->SetEligible(is_fit && (!cluster_.hands_over() || leads() || incoming.is_active() ||
+                                 !has_other_voters() || cluster_.router().HasPerformed(key_)));
   cluster_.replicas().SetFit(group_->id(), is_fit);
 }
 

@@ -14,6 +14,8 @@
 namespace martlet::jetstream {
 namespace {
 
+constexpr uint64_t kPerformedMs = 10'000;
+
 size_t BytesOf(const note::Request& request) {
   return sizeof request + request.subject.size() + request.headers.size() + request.body.size();
 }
@@ -184,8 +186,23 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
 void RequestRouter::Remember(const Account& account, const Incoming& message) {
   const uint64_t now = cluster_.engine().timers.now();
   recent_.push_back({CopyOf(account, message), now + MetaRequests::kRememberedMs, true});
+  if (const RequestTarget target = TargetOf(message);
+      target.scope == Scope::kStream && account.enabled()) {
+    recent_.back().stream = target.name;
+    has_recent_streams_ = true;
+  }
   recent_bytes_ += BytesOf(recent_.back().request);
   ForgetRecent(now);
+}
+
+void RequestRouter::OnNewStream(const StreamKey& key) {
+  if (!std::exchange(has_recent_streams_, false)) return;
+  std::erase_if(recent_, [&](const Kept& kept) {
+    const bool is_for_it = kept.stream == key.name && kept.request.account == key.account;
+    if (is_for_it) recent_bytes_ -= BytesOf(kept.request);
+    has_recent_streams_ |= !is_for_it && !kept.stream.empty();
+    return is_for_it;
+  });
 }
 
 void RequestRouter::ForgetRecent(uint64_t up_to) {
@@ -376,7 +393,6 @@ bool RequestRouter::Dispatch(Kept& kept) {
 }
 
 void RequestRouter::OnRequest(note::Request request) {
-  constexpr uint64_t kPerformedMs = 10'000;
   const uint64_t now = cluster_.engine().timers.now();
   const Account* const account = cluster_.engine().find_account(request.account);
   if (!subject::IsStreamApi(request.subject)) return;
@@ -391,6 +407,12 @@ void RequestRouter::OnRequest(note::Request request) {
   const StreamKey key = {
       request.account,
       std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
+  const auto is_same = [&](const Kept& kept) {
+    return kept.request.reply == request.reply &&
+           kept.request.config_version == request.config_version;
+  };
+  if (!request.reply.empty() && HasPerformed(key) && std::ranges::any_of(performed_[key], is_same))
+    return;
   if (performed_bytes_ + BytesOf(request) > kKeptBytesMax)
     return GiveUpPerformed(key, std::move(request));
   performed_bytes_ += BytesOf(request);
@@ -412,6 +434,39 @@ std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
   });
   if (found->second.empty()) performed_.erase(found);
   return requests;
+}
+
+// An older one lacks a majority. Without an assignment the stream was deleted, unless the note has
+// only overtaken its entry.
+bool RequestRouter::OwesAnswers() const {
+  return std::ranges::any_of(performed_, [&](const auto& one) {
+    return AgeOfPerformed(one.second.back()) <
+           (cluster_.state().Find(one.first) != nullptr ? kKeepMs : cluster_.TickMs());
+  });
+}
+
+uint64_t RequestRouter::AgeOfPerformed(const Kept& kept) const {
+  return cluster_.engine().timers.now() + kPerformedMs - kept.until;
+}
+
+void RequestRouter::RepeatPerformed(ServerId to) {
+  const uint64_t uptime_ms = cluster_.servers().StatusOf(to)->uptime_ms;
+  for (const auto& [key, waiting] : performed_) {
+    const auto assignment = cluster_.state().Find(key);
+    if (assignment == nullptr || assignment->On(to) == nullptr) continue;
+    const Replica* const replica = cluster_.replicas().Find(key);
+    if (replica != nullptr && replica->group().leader() != 0) continue;
+    const std::vector<ServerId> servers = assignment->Servers();
+    // Only one member, since a later copy could come after the answer.
+    const auto sender = std::ranges::find_if(
+        servers, [&](ServerId id) { return id != to && cluster_.servers().IsOnline(id); });
+    if (sender == servers.end() || *sender != cluster_.self()) continue;
+    for (const Kept& kept : waiting) {
+      // An uptime includes the tick that has just begun.
+      if (AgeOfPerformed(kept) + cluster_.TickMs() >= uptime_ms && !kept.request.reply.empty())
+        cluster_.notes().Send(to, kept.request);
+    }
+  }
 }
 
 void RequestRouter::DropPerformed(const StreamKey& key) {

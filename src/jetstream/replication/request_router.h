@@ -62,7 +62,13 @@ class RequestRouter {
   /// answers when it has reached that version.
   std::vector<note::Request> TakePerformed(const StreamKey& key, uint64_t config_version);
   bool HasPerformed(const StreamKey& key) const { return performed_.contains(key); }
+  /// Whether this server may have to answer any of them.
+  bool OwesAnswers() const;
   void DropPerformed(const StreamKey& key);
+  /// For a member that has started or was upgraded, and may be elected without having them.
+  void RepeatPerformed(ServerId to);
+  /// This server has learned of a stream, whose leader has had the recent requests for it.
+  void OnNewStream(const StreamKey& key);
 
  private:
   enum class Action : uint8_t { kPerform, kLeave, kWait, kRefuse };
@@ -77,6 +83,7 @@ class RequestRouter {
     bool is_own = false;          // the others have left it to this server
     uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
     bool is_recent = false;       // `recent_` has it too
+    std::string stream = {};      // in `recent_`: its leader answers, if it exists
   };
   struct Heard {
     uint64_t until = 0;
@@ -104,6 +111,7 @@ class RequestRouter {
   /// All replicas have a performed request, and one of them says that it stays unanswered.
   void GiveUpPerformed(const StreamKey& key, note::Request request);
   void RetryPerformed();
+  uint64_t AgeOfPerformed(const Kept& kept) const;
   bool AwaitsReplyInterest(const Kept& kept) const;
   /// False: it waits on.
   bool Dispatch(Kept& kept);
@@ -115,6 +123,7 @@ class RequestRouter {
   size_t performed_bytes_ = 0;
   std::deque<Kept> recent_;  // for the meta leader, and not performed here
   size_t recent_bytes_ = 0;
+  bool has_recent_streams_ = false;  // or a wave of creations would search itself
   MetaRequests::Term meta_term_;
   std::map<uint64_t, Heard> heard_;  // by a hash of the request
   uint64_t heard_swept_at_ = 0;

@@ -63,7 +63,9 @@ void SharedMeta::Follow(const MetaDelta& delta) {
   const bool has_servers = !delta.servers.empty() || !delta.removed_servers.empty();
   // A copy of the whole state has servers, and tells of no request.
   for (const auto& stream : delta.streams) {
-    if (!has_servers && cluster_.Owns(stream->key)) cluster_.new_replicas().OnAssignment(*stream);
+    if (!cluster_.Owns(stream->key)) continue;
+    if (!has_servers) cluster_.new_replicas().OnAssignment(*stream);
+    if (cluster_.state().Find(stream->key) == nullptr) cluster_.router().OnNewStream(stream->key);
   }
   cluster_.state().Apply(delta);
   if (has_servers) {

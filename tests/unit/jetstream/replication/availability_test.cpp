@@ -190,5 +190,30 @@ TEST(Availability, AStreamThatBeganOnOneServerAcknowledgesOnlyWithAMajority) {
             2);
 }
 
+TEST(Creation, IsAnsweredOnceWheneverAMemberRestarts) {
+  for (size_t member = 0; member < 3; ++member) {
+    for (uint64_t delay_ms = 0; delay_ms < 40; delay_ms += 2) {
+      ClusterWorld world(1, 3);
+      ASSERT_TRUE(world.StartAll());
+      world.Pass(2000);
+      const size_t via = (member + 1) % 3;
+      std::vector<bool> answers;
+      world.Listen(via, "created",
+                   [&](const auto& reply) { answers.push_back(reply->Has("did_create")); });
+      world.Publish(via, {.account = subject::kGlobalAccount,
+                          .subject = "$JS.API.STREAM.CREATE.S",
+                          .reply = "created",
+                          .body = R"({"name":"S","num_replicas":3})"});
+      world.Pass(delay_ms);
+      ClusterWorld::Server& server = world.servers[member];
+      server.Stop();
+      ASSERT_TRUE(world.Await([&] { return !server.is_up(); }));
+      server.Start();
+      world.Pass(5000);
+      EXPECT_EQ(answers, std::vector{true}) << server.name << " after " << delay_ms << " ms";
+    }
+  }
+}
+
 }  // namespace
 }  // namespace martlet::jetstream
