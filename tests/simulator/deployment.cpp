@@ -69,10 +69,12 @@ void AddJetStream(const std::vector<Node*>& members, Chance& chance) {
   }
 }
 
+// Links get short pings, since an idle one learns of a power cut only by them.
 void AddGateway(const std::vector<Node*>& members, const std::vector<Node*>& others) {
   for (Node* const node : members) {
     node->config += absl::Substitute(
-        "gateway {name: $0, listen: \"$1:7222\", gateways: [{name: $2, urls: $3}]}\n",
+        "gateway {name: $0, ping_interval: \"5s\", listen: \"$1:7222\", gateways: [{name: $2, "
+        "urls: $3}]}\n",
         node->host.name.front(), node->host.Address(), others[0]->host.name.front(),
         Urls(others, 7222));
   }
@@ -81,12 +83,13 @@ void AddGateway(const std::vector<Node*>& members, const std::vector<Node*>& oth
 void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hub, Chance& chance) {
   const char* const compression = chance.OneIn(4) ? "s2_auto" : "off";
   for (Node* const node : hub) {
-    node->config += absl::Substitute("leafnodes {listen: \"$0:7422\", compression: $1}\n",
-                                     node->host.Address(), compression);
+    node->config += absl::Substitute(
+        "leafnodes {listen: \"$0:7422\", compression: $1, ping_interval: \"5s\"}\n",
+        node->host.Address(), compression);
   }
   for (Node* const node : leaves) {
-    node->config +=
-        "leafnodes {remotes: [{account: APP, urls: " + Urls(hub, 7422, "app:app@") + "}]}\n";
+    node->config += "leafnodes {ping_interval: \"5s\", remotes: [{account: APP, urls: " +
+                    Urls(hub, 7422, "app:app@") + "}]}\n";
   }
 }
 

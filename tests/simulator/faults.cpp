@@ -26,14 +26,14 @@ class Fault {
 
   void Upgrade() {
     // The state of a rollback is global, and here all servers share it.
-    static bool is_upgrading = false;
-    if (std::exchange(is_upgrading, true)) return;
+    if (std::exchange(world_.is_upgrading, true)) return;
     Begin("upgrade");
     world_.upgrades.push_back(Now());
     const std::string result = node_.Upgrade();
+    if (world_.faults == Faults::kPlanned) AwaitHealth(world_);
     if (!absl::StrContains(result, "Upgraded") && world_.IsCalmSince(0))
       Fail("an upgrade fails", result);
-    is_upgrading = false;
+    world_.is_upgrading = false;
   }
 
   void BusyCpu() {
@@ -221,6 +221,7 @@ void InjectFaults(World& world, Chance& chance) {
     } else if (world.faults == Faults::kPlanned) {
       if (kind == &Fault::Restart) nodes = {world.without_clients};
       // The manual asks for one member at a time.
+      if (kind == &Fault::Restart && world.is_upgrading) nodes.clear();
       if (kind == &Fault::Upgrade && taken.contains(world.without_clients)) nodes.clear();
     } else if (std::ranges::count(kFailureKinds, kind) > 0) {
       if (chance.OneIn(8)) nodes = world.deployment.home;

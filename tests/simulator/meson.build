@@ -1,4 +1,16 @@
 # Whole servers on a simulated system: see docs/internals/simulator.md.
+# Fortified calls have other names, and would reach the real system.
+if not cxx.compiles('''#include <absl/hash/hash.h>
+    #if _FORTIFY_SOURCE
+    #error
+    #endif
+    const void* const absl::hash_internal::MixingHashState::kSeed = &kSeed;''',
+    args: ['-O2', '-std=c++20'], dependencies: absl_map_dep, name: 'what the simulator replaces')
+  test('simulator', python3, suite: ['integration', 'always'],
+    args: [skipped_without, '-U_FORTIFY_SOURCE and an Abseil with MixingHashState::kSeed'])
+  subdir_done()
+endif
+
 simulator_libc = files('libc/descriptors.cpp', 'libc/files.cpp', 'libc/processes.cpp', 'libc/sockets.cpp',
   'libc/threads.cpp')
 simulator_wraps = custom_target('simulator_wraps', input: simulator_libc, output: 'wraps.txt', capture: true,

@@ -38,7 +38,7 @@ def test_a_seed_repeats_alone_with_a_trace_and_in_another_environment(simulate, 
 
 def test_it_notices_disks_that_ignore_syncs(simulate):
     options = ("--faults", "all", "--workload", "kv", "--seed")
-    seed = next(seed for seed in range(1, 200) if simulate("--ignore-syncs", *options, seed).returncode == 1)
+    seed = next(seed for seed in range(1, 200) if "a stale read" in simulate("--ignore-syncs", *options, seed).stdout)
     assert simulate(*options, seed).returncode == 0
 
 

@@ -69,6 +69,9 @@ struct World {
   const Faults faults;
   /// Known faults fail the run too.
   bool is_strict = false;
+  /// When the deletion of a stream was last requested.
+  Time deleted_at = 0;
+  bool is_upgrading = false;
   /// When each began.
   std::vector<Time> upgrades;
   /// Its restarts count as planned.

@@ -170,6 +170,19 @@ WRAP(uname, int, utsname* names) {
 
 // These would reach the real host.
 WRAP(poll, int) { Fail("not simulated", "poll"); }
+WRAP(remove, int) { Fail("not simulated", "remove"); }
+WRAP(rmdir, int) { Fail("not simulated", "rmdir"); }
+WRAP(truncate, int) { Fail("not simulated", "truncate"); }
+WRAP(link, int) { Fail("not simulated", "link"); }
+WRAP(symlink, int) { Fail("not simulated", "symlink"); }
+WRAP(chdir, int) { Fail("not simulated", "chdir"); }
+WRAP(fchmodat, int) { Fail("not simulated", "fchmodat"); }
+WRAP(utimensat, int) { Fail("not simulated", "utimensat"); }
+WRAP(sendfile, int) { Fail("not simulated", "sendfile"); }
+WRAP(realpath, int) { Fail("not simulated", "realpath"); }
+WRAP(gethostname, int) { Fail("not simulated", "gethostname"); }
+WRAP(mlockall, int) { Fail("not simulated", "mlockall"); }
+WRAP(io_uring_queue_init_params, int) { Fail("not simulated", "io_uring_queue_init_params"); }
 WRAP(chmod, int) { Fail("not simulated", "chmod"); }
 WRAP(sigqueue, int) { Fail("not simulated", "sigqueue"); }
 

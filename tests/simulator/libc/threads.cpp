@@ -49,6 +49,8 @@ WRAP(time, time_t, time_t* copy) {
   return copy == nullptr ? seconds : *copy = seconds;
 }
 
+WRAP(localtime_r, tm*, const time_t* time, tm* parts) { return ::gmtime_r(time, parts); }
+
 WRAP(nanosleep, int, const timespec* time, timespec*) {
   Sleep(ToTime(*time));
   return 0;

@@ -9,10 +9,11 @@
 namespace martlet::simulator {
 namespace {
 
-void CreateAndUse(World& world, Chance& chance, NatsClient& client, const std::string& name) {
+void CreateAndUse(World& world, Chance& chance, NatsClient& client, const std::string& name,
+                  int replicas) {
   const Time began = Now();
   const World::Stream stream = {name, world.PickStorage(chance)};
-  client.Retry("$JS.API.STREAM.CREATE." + name, stream.Config(world.PickReplicas(chance)));
+  client.Retry("$JS.API.STREAM.CREATE." + name, stream.Config(replicas));
   const std::string id = "Nats-Msg-Id: only\r\n";
   const bool may_be_early = known_faults::PublishMayOvertakeNewStream(world);
   const std::optional<Message> ack =
@@ -35,8 +36,9 @@ void CheckExists(NatsClient& client, const std::string& name) {
     Fail("a stream has a wrong state", name + " " + JsonField(info.body, "state"));
 }
 
-void CheckGone(NatsClient& client, const std::string& name) {
-  if (client.Retry("$JS.API.STREAM.INFO." + name, "", {kStreamNotFound}).Error() == 0)
+void CheckGone(const World& world, NatsClient& client, const std::string& name) {
+  const Message info = client.Retry("$JS.API.STREAM.INFO." + name, "", {kStreamNotFound});
+  if (info.Error() == 0 && !known_faults::IsCreatedAgain(world, info))
     Fail("a deleted stream exists", client.Label() + " " + name);
 }
 
@@ -47,9 +49,10 @@ void RunLifeCycle(World& world, Chance& chance) {
   std::vector<std::string> deleted;
   for (int number = 1; world.is_running(); ++number) {
     const Time began = Now();
-    const std::string name = absl::StrCat("T", number);
+    const int replicas = world.PickReplicas(chance);
+    const std::string name = absl::StrCat("R", replicas, "_", number);
     NatsClient client(world, chance, absl::StrCat("owner", number));
-    CreateAndUse(world, chance, client, name);
+    CreateAndUse(world, chance, client, name, replicas);
     // A creation that has timed out may still be on its way.
     const bool was_prompt = Now() < began + kTimeout && client.connection().opened_at() == began;
     client.Think();
@@ -57,16 +60,17 @@ void RunLifeCycle(World& world, Chance& chance) {
     if (!was_prompt || chance.OneIn(8)) {
       kept.push_back(name);
     } else {
+      world.deleted_at = Now();
       const Message answer = client.Retry("$JS.API.STREAM.DELETE." + name, "", {kStreamNotFound});
       if (answer.Error() != 0 && world.IsCalmSince(began)) Fail("a stream is not found", name);
-      if (world.IsCalmSince(began)) CheckGone(client, name);
+      if (world.IsCalmSince(began)) CheckGone(world, client, name);
       deleted.push_back(name);
     }
     client.Think();
   }
   NatsClient client(world, chance, "owner-check");
   for (const std::string& name : kept) CheckExists(client, name);
-  for (const std::string& name : deleted) CheckGone(client, name);
+  for (const std::string& name : deleted) CheckGone(world, client, name);
 }
 
 }  // namespace martlet::simulator
