@@ -53,10 +53,17 @@ class PubSub {
   void Publish(Chance& chance, const std::string& user) {
     NatsClient client(world_, chance, user + "-pub", user);
     for (; world_.is_running(); client.Think()) {
-      for (int64_t left = chance.Spread(1, 12); left > 0; --left) {
-        const std::string subject =
-            chance.Pick({"events.a", "events.b", "events.a", "events.secret"});
-        client.Publish(subject, Padded(std::to_string(sent_.size()), chance));
+      std::string subject;
+      std::string body;
+      // The server takes messages with equal subjects and sizes in one piece.
+      const auto odds_of_change = chance.Pick<uint64_t>({1, 16});
+      for (int64_t left = chance.Spread(1, 24); left > 0; --left) {
+        if (body.empty() || chance.OneIn(odds_of_change)) {
+          subject = chance.Pick({"events.a", "events.b", "events.a", "events.secret"});
+          body = Padded(std::string(8, ' '), chance);
+        }
+        const std::string id = std::to_string(sent_.size());
+        client.Publish(subject, body.replace(0, id.size(), id));
         sent_.push_back({Now(), user, subject == "events.secret"});
       }
     }
@@ -95,7 +102,7 @@ class PubSub {
   World& world_;
   std::vector<Sent> sent_;
   std::vector<Audience> audiences_ = {{"app", {"events.>"}},
-                                      {"app", {"events.a", "events.b", "*.secret"}, "workers"},
+                                      {"app", {"events.a", "events.*", "*.secret"}, "workers"},
                                       {"limited", {"events.*"}},
                                       {"importer", {"app.events.*"}},
                                       {"importer", {"app.events.*"}, "readers"},

@@ -17,9 +17,9 @@ void Respond(World& world, Chance& chance, const std::string& name) {
   client.Idle(kInterestTime);
 }
 
-void Call(World& world, Chance& chance, const std::string& user) {
+void Call(World& world, Chance& chance, const std::string& user, int64_t caller) {
   for (int number = 0; world.is_running(); ++number) {
-    NatsClient client(world, chance, absl::StrCat(user, "-caller", number), user);
+    NatsClient client(world, chance, absl::StrCat(user, "-caller", caller, "-", number), user);
     for (; world.is_running() && !chance.OneIn(10); client.Think()) {
       const std::string body = Padded(std::to_string(Now()), chance);
       const std::optional<Message> answer = client.Request("echo", body);
@@ -35,8 +35,9 @@ void RunService(World& world, Chance& chance) {
   for (int64_t left = chance.Between(1, 3); left > 0; --left)
     tasks.Start([&, left](Chance& own) { Respond(world, own, absl::StrCat("echo", left)); });
   Sleep(kInterestTime);
-  for (const char* const user : {"app", "importer"})
-    tasks.Start([&, user](Chance& own) { Call(world, own, user); });
+  for (int64_t left = chance.Spread(2, 12); left > 0; --left)
+    tasks.Start(
+        [&, left](Chance& own) { Call(world, own, left % 2 == 0 ? "app" : "importer", left); });
   tasks.JoinAll();
 }
 
