@@ -105,7 +105,7 @@ bool Passes(const Arguments& arguments, Outcome& outcome) {
 }  // namespace
 
 // The linker gives it the place of the server's main().
-int Main(int argc, char** argv) asm("__wrap_main");
+int Main(int argc, char** argv) asm("__wrap_main");  // NOLINT(misc-use-internal-linkage)
 
 int Main(int /*argc*/, char** argv) {
   Arguments arguments;

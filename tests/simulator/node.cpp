@@ -37,10 +37,11 @@ void Node::OnLog(const std::string& line) {
   Trace(host.name, line);
   if (absl::StrContains(line, "[FTL]") || absl::StrContains(line, "Failed to reload"))
     Fail("a server fails", host.name + " " + line);
-  if (absl::StrContains(line, "Upgraded from") || absl::StrContains(line, "[ERR] Upgrade")) {
-    upgrade_result_ = line;
+  const bool has_failed = absl::StrContains(line, "[ERR] Upgrade");
+  if (has_failed || absl::StrContains(line, "Upgraded from")) upgrade_result_ = line;
+  // An upgrade ends with a reload, and refuses another until then.
+  if (has_failed || (!upgrade_result_.empty() && absl::StrContains(line, "Reloaded server")))
     Wake(&upgrade_result_);
-  }
 }
 
 void Node::Start() {
@@ -81,7 +82,7 @@ std::string Node::Upgrade() {
   process_->signals->Add(ops::UpgradeSignal(),
                          ops::UpgradeRequest::Numbered(++upgrades_, false).id);
   if (!Wait(&upgrade_result_, Now() + kOperatorTimeout)) Fail("an upgrade does not end", host.name);
-  return upgrade_result_;
+  return std::exchange(upgrade_result_, {});
 }
 
 }  // namespace martlet::simulator

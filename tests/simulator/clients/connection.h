@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "../world.h"
 #include "os/socket.h"
-#include "world.h"
 
 namespace martlet::simulator {
 

@@ -8,14 +8,14 @@
 
 #include "os/process.h"
 
-// NOLINTBEGIN(bugprone-macro-parentheses)
+// NOLINTBEGIN(bugprone-macro-parentheses,misc-use-internal-linkage)
 /// Defines the replacement. meson.build finds the names by this macro, at the start of a line.
 #define WRAP(name, Result, ...)                        \
   Result Wrap##name(__VA_ARGS__) asm("__wrap_" #name); \
   Result Wrap##name(__VA_ARGS__)
 /// Declares the library's own function under another name.
 #define DECLARE_REAL(name, Alias) decltype(::name) Alias asm("__real_" #name)
-// NOLINTEND(bugprone-macro-parentheses)
+// NOLINTEND(bugprone-macro-parentheses,misc-use-internal-linkage)
 
 namespace martlet::simulator {
 

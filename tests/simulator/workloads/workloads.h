@@ -3,8 +3,8 @@
 
 #include <array>
 
+#include "../world.h"
 #include "clients/message.h"
-#include "world.h"
 
 namespace martlet::simulator {
 
