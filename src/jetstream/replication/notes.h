@@ -210,7 +210,7 @@ struct Request {
   uint64_t config_version = 0;  // not 0: the meta group has performed it, with this result
   bool is_first = false;        // it has created the stream
   bool is_system = false;       // the answer goes to the system account
-  bool may_be_heard = false;    // the meta leader has it too, if it has known the account then
+  bool may_be_heard = false;    // the receiver may have another copy
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {

@@ -411,7 +411,9 @@ void RequestRouter::OnRequest(note::Request request) {
     return kept.request.reply == request.reply &&
            kept.request.config_version == request.config_version;
   };
-  if (!request.reply.empty() && HasPerformed(key) && std::ranges::any_of(performed_[key], is_same))
+  // From RepeatPerformed(). A client's own repeats each get an answer.
+  if (std::exchange(request.may_be_heard, false) && HasPerformed(key) &&
+      std::ranges::any_of(performed_[key], is_same))
     return;
   if (performed_bytes_ + BytesOf(request) > kKeptBytesMax)
     return GiveUpPerformed(key, std::move(request));
@@ -463,8 +465,11 @@ void RequestRouter::RepeatPerformed(ServerId to) {
     if (sender == servers.end() || *sender != cluster_.self()) continue;
     for (const Kept& kept : waiting) {
       // An uptime includes the tick that has just begun.
-      if (AgeOfPerformed(kept) + cluster_.TickMs() >= uptime_ms && !kept.request.reply.empty())
-        cluster_.notes().Send(to, kept.request);
+      if (AgeOfPerformed(kept) + cluster_.TickMs() < uptime_ms || kept.request.reply.empty())
+        continue;
+      note::Request copy = kept.request;
+      copy.may_be_heard = true;
+      cluster_.notes().Send(to, std::move(copy));
     }
   }
 }

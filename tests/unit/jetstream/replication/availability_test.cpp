@@ -190,6 +190,21 @@ TEST(Availability, AStreamThatBeganOnOneServerAcknowledgesOnlyWithAMajority) {
             2);
 }
 
+constexpr Incoming kCreation = {.account = subject::kGlobalAccount,
+                                .subject = "$JS.API.STREAM.CREATE.S",
+                                .reply = "created",
+                                .body = R"({"name":"S","num_replicas":3})"};
+
+TEST(Creation, IsAnsweredEachTimeThatAClientRepeatsIt) {
+  ClusterWorld world(1, 3);
+  ASSERT_TRUE(world.StartAll());
+  int answers = 0;
+  world.Listen(0, "created", [&](const auto& reply) { answers += reply->Has("did_create"); });
+  for (int left = 3; left > 0; --left) world.Publish(0, kCreation);
+  world.Pass(5000);
+  EXPECT_EQ(answers, 3);
+}
+
 TEST(Creation, IsAnsweredOnceWheneverAMemberRestarts) {
   for (size_t member = 0; member < 3; ++member) {
     for (uint64_t delay_ms = 0; delay_ms < 40; delay_ms += 2) {
@@ -200,10 +215,7 @@ TEST(Creation, IsAnsweredOnceWheneverAMemberRestarts) {
       std::vector<bool> answers;
       world.Listen(via, "created",
                    [&](const auto& reply) { answers.push_back(reply->Has("did_create")); });
-      world.Publish(via, {.account = subject::kGlobalAccount,
-                          .subject = "$JS.API.STREAM.CREATE.S",
-                          .reply = "created",
-                          .body = R"({"name":"S","num_replicas":3})"});
+      world.Publish(via, kCreation);
       world.Pass(delay_ms);
       ClusterWorld::Server& server = world.servers[member];
       server.Stop();
