@@ -75,22 +75,26 @@ bool MessageFinder::Next(const store::SubjectFilter& filter, uint64_t from,
   return false;
 }
 
-// A message that waits for the disk may have replaced a confirmed one, so "not found" would be
-// wrong.
-uint64_t MessageFinder::CheckLast(uint64_t sequence) {
-  if (context_.stream != nullptr && context_.stream->IsHidden(sequence)) {
+// A message that waits for the disk must not make its subject look empty.
+bool MessageFinder::SkipHidden(uint64_t found, uint64_t& up_to) {
+  Stream* const stream = context_.stream;
+  if (stream == nullptr || !stream->IsHidden(found)) return false;
+  up_to = stream->storage().settled();
+  if (stream->HasHiddenRemovals()) {
     is_last_hidden_ = true;
     context_.disk->SetError(context_.engine.disk_failure, 0);
   }
-  return sequence;
+  return true;
 }
 
 bool MessageFinder::Last(std::string_view filter, uint64_t up_to, store::StoredMessage& message) {
-  while (Read(CheckLast(log_.Last(filter, up_to)), message)) {
+  uint64_t last = log_.Last(filter, up_to);
+  if (SkipHidden(last, up_to)) last = log_.Last(filter, up_to);
+  while (Read(last, message)) {
     const ExpiryRules* const rules = ExpiredBy(message);
     if (rules == nullptr) return true;
     if (rules->is_in_order()) break;
-    up_to = message.sequence - 1;
+    last = log_.Last(filter, message.sequence - 1);
   }
   return false;
 }
@@ -98,7 +102,8 @@ bool MessageFinder::Last(std::string_view filter, uint64_t up_to, store::StoredM
 std::vector<uint64_t> MessageFinder::LastOfEach(const store::SubjectFilter& filter, uint64_t up_to,
                                                 size_t limit) {
   std::vector<uint64_t> found = log_.LastOfEach(filter, up_to, limit);
-  if (!found.empty()) CheckLast(found.back());
+  if (!found.empty() && SkipHidden(found.back(), up_to))
+    found = log_.LastOfEach(filter, up_to, limit);
   // A list that was cut short must not look complete.
   if (!may_meet_expired_ || found.size() >= limit) return found;
   store::StoredMessage message;

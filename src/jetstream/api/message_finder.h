@@ -43,8 +43,8 @@ class MessageFinder {
 
  private:
   bool Read(uint64_t sequence, store::StoredMessage& message);
-  /// Returns its argument.
-  uint64_t CheckLast(uint64_t sequence);
+  /// True: the search must be repeated with the new `up_to`.
+  bool SkipHidden(uint64_t found, uint64_t& up_to);
   uint64_t NextSequence(const store::SubjectFilter& filter, uint64_t from);
   /// Null: it has not expired.
   const ExpiryRules* ExpiredBy(const store::StoredMessage& message) const;

@@ -230,6 +230,7 @@ void Stream::Erase(uint64_t sequence, std::string_view subject, bool lasting) {
   scheduler_.OnRemoved(subject, sequence);
   // Replicas compare their totals, so nothing may come back on one of them.
   Apply(op::Remove{sequence, lasting || context_.commits->has_log()});
+  removed_after_ = log_.state().last_sequence;
   storage_.NoteRemoval();
 }
 

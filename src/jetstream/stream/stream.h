@@ -127,6 +127,8 @@ class Stream {
   bool IsHidden(uint64_t sequence) const {
     return storage_.failed() && sequence > storage_.settled();
   }
+  /// Whether such a message may have replaced a confirmed one.
+  bool HasHiddenRemovals() const { return IsHidden(removed_after_); }
   /// As the log's, but a message that turns out to be damaged is reported and removed.
   bool Read(uint64_t sequence, store::StoredMessage& message);
   /// Adds a message without any check, then enforces the limits. Returns its sequence.
@@ -173,6 +175,7 @@ class Stream {
   const int64_t created_ns_;
   uint64_t counted_bytes_ = 0;  // as the account knows them
   uint64_t counted_messages_ = 0;
+  uint64_t removed_after_ = 0;  // the last sequence at the latest removal
   TierShare tier_share_;
   std::function<void(const Operation&)> observer_;
   std::vector<StreamBackup*> backups_;  // that are on their way

@@ -176,6 +176,16 @@ TEST(Durability, AKeyWhoseOverwriteHasFailedIsNotReportedAsMissing) {
   EXPECT_EQ(world.Ask("$JS.API.DIRECT.GET.S.s.a", ""), "refused");
 }
 
+TEST(Durability, AKeyWithAHistoryKeepsItsValueWhileAnUpdateFails) {
+  store::SimulatedDisk disk(1);
+  World world(&disk);
+  MakeStream(world, R"(,"max_msgs_per_subject":5)");
+  world.Ask("s.a", "confirmed");
+  disk.FailAfter(0);
+  ASSERT_NE(world.Ask("s.a", "refused").find("10077"), std::string::npos);
+  EXPECT_EQ(world.Ask("$JS.API.DIRECT.GET.S.s.a", ""), "confirmed");
+}
+
 TEST(Durability, TheLastIdIsThatOfTheLastMessageHoweverOld) {
   store::SimulatedDisk disk(1);
   World world(&disk);
