@@ -29,7 +29,7 @@ bool GatewayBoard::IsOwnDomain(std::string_view filter) const {
 }
 
 void GatewayBoard::Join(GatewayAnnouncer& link) {
-  if (interest_ == nullptr) BeginWalk();
+  if (interest_ == nullptr) walk_.Begin(listeners_, context_.shard);
   Inherit(link);
   telling_ = true;
 }
@@ -42,17 +42,10 @@ void GatewayBoard::Inherit(GatewayAnnouncer& link) {
 void GatewayBoard::Leave(GatewayAnnouncer& link) {
   interest_->Remove(link);
   if (!interest_->listeners().empty()) return;
-  listeners_.fetch_and(~Only(context_.shard), std::memory_order_relaxed);
+  walk_.Stop();
   dissolving_.push_back(std::move(interest_));
-  walking_ = telling_ = has_inherited_ = false;
+  telling_ = has_inherited_ = false;
   blocked_timer_.Disarm();
-}
-
-void GatewayBoard::BeginWalk() {
-  listeners_.fetch_or(Only(context_.shard), std::memory_order_relaxed);
-  base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
-  walking_ = true;
-  walk_from_ = 0;
 }
 
 void GatewayBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
@@ -83,17 +76,16 @@ void GatewayBoard::Set(uint64_t holder, const ClusterInterest::Wanted& wanted, b
 
 void GatewayBoard::Continue() {
   if (!dissolving_.empty() && dissolving_.back()->Dissolve(kPieceFilters)) dissolving_.pop_back();
-  if (walking_) ContinueWalk();
-  if (telling_ && !walking_) ContinueTelling();
+  ContinueWalk();
+  if (telling_ && !walk_.is_active()) ContinueTelling();
 }
 
 void GatewayBoard::ContinueWalk() {
-  walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](const subject::Filter& filter) {
+  const bool has_ended = walk_.Continue(context_.index, [&](const subject::Filter& filter) {
     filter.remote() ? OnPeerInterest(PeerInterest::Of(filter))
                     : OnLocal(filter, AnnouncedWeight(filter));
   });
-  walking_ = walk_from_ != 0;
-  if (!walking_ && std::exchange(has_inherited_, false)) interest_->DropInherited();
+  if (has_ended && std::exchange(has_inherited_, false)) interest_->DropInherited();
 }
 
 // A slow link gets the rest when it has read some, so that it is not closed for its first output.
@@ -124,7 +116,7 @@ void GatewayBoard::FinishImport() {
   if (interest_ == nullptr) return;
   if (interest_->listeners().empty()) return dissolving_.push_back(std::move(interest_));
   has_inherited_ = telling_ = true;
-  BeginWalk();
+  walk_.Begin(listeners_, context_.shard);
 }
 
 }  // namespace martlet::session

@@ -9,6 +9,7 @@
 
 #include "base/timer_wheel.h"
 #include "session/gateway/cluster_interest.h"
+#include "session/interest/index_walk.h"
 #include "session/interest/peer_interest.h"
 
 namespace martlet::session {
@@ -35,7 +36,7 @@ class GatewayBoard {
   void OnLocal(const subject::Filter& filter, uint32_t weight);
   void OnPeerInterest(const PeerInterest& interest);
 
-  bool busy() const { return walking_ || telling_ || !dissolving_.empty(); }
+  bool busy() const { return walk_.is_active() || telling_ || !dissolving_.empty(); }
   void Continue();
 
   // For an upgrade. The walk compares what the links were told with the index.
@@ -48,10 +49,9 @@ class GatewayBoard {
   void FinishImport();
 
  private:
-  static constexpr size_t kPieceFilters = 1024;
+  static constexpr size_t kPieceFilters = IndexWalk::kPieceFilters;
 
   void Set(uint64_t holder, const ClusterInterest::Wanted& wanted, bool on);
-  void BeginWalk();
   void ContinueWalk();
   void ContinueTelling();
   void OnBlockedTimer() { telling_ = interest_ != nullptr; }
@@ -62,9 +62,8 @@ class GatewayBoard {
   std::unique_ptr<ClusterInterest> interest_;  // null: the shard has no inbound link
   std::vector<std::unique_ptr<ClusterInterest>> dissolving_;
   bool has_inherited_ = false;
-  bool walking_ = false;
   bool telling_ = false;
-  uint32_t walk_from_ = 0;
+  IndexWalk walk_;
   base::Timer blocked_timer_ = base::Timer::Bind<&GatewayBoard::OnBlockedTimer>(this);
 };
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/fence.h"
 #include "base/go_text.h"
 #include "leaf/domains.h"
 #include "session/interest/leaf_traffic.h"
@@ -71,11 +70,9 @@ void LeafBoard::Join(LeafTraffic& link) {
 }
 
 void LeafBoard::BeginWalk(AccountId account, Table& table) {
-  context_.outbox.interconnect().leaf_listeners().fetch_or(Only(context_.shard),
-                                                           std::memory_order_relaxed);
-  base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
-  walks_wanted_ = table.complete_after = walks_ + (walk_from_ != 0 ? 2 : 1);
-  walking_ = true;
+  walks_wanted_ = table.complete_after = walks_ + (walk_.is_midway() ? 2 : 1);
+  if (!walk_.is_active())
+    walk_.Begin(context_.outbox.interconnect().leaf_listeners(), context_.shard);
   UpdateFixed(account, table);
 }
 
@@ -90,9 +87,7 @@ void LeafBoard::Leave(LeafTraffic& link) {
   if (found->second->interest.has_listeners()) return;
   dissolving_.push_back(std::move(found->second));
   tables_.erase(found);
-  if (!tables_.empty()) return;
-  context_.outbox.interconnect().leaf_listeners().fetch_and(~Only(context_.shard),
-                                                            std::memory_order_relaxed);
+  if (tables_.empty()) walk_.Stop();
 }
 
 void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
@@ -159,12 +154,12 @@ void LeafBoard::Continue() {
     if (!dissolving_.back()->interest.Dissolve(kPieceFilters)) break;
     dissolving_.pop_back();
   }
-  if (walking_) ContinueWalk();
+  ContinueWalk();
   ContinueTelling();
 }
 
 void LeafBoard::ContinueWalk() {
-  walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](const subject::Filter& filter) {
+  const bool has_ended = walk_.Continue(context_.index, [&](const subject::Filter& filter) {
     Table* const table = Find(filter.account());
     if (table == nullptr || table->complete_after <= walks_) return;
     if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
@@ -172,8 +167,9 @@ void LeafBoard::ContinueWalk() {
     // Its shard has reported it already, with the depths that the index lacks.
     if (!table->interest.IsImported(found.share, found.subject, found.queue)) OnPeerInterest(found);
   });
-  if (walk_from_ != 0) return;
-  walking_ = ++walks_ < walks_wanted_;
+  if (!has_ended) return;
+  if (++walks_ < walks_wanted_)
+    walk_.Begin(context_.outbox.interconnect().leaf_listeners(), context_.shard);
   if (walks_ == 1) {
     for (const auto& [account, table] : tables_) table->interest.DropInherited();
   }

@@ -11,6 +11,7 @@
 
 #include "base/timer_wheel.h"
 #include "leaf/interest_table.h"
+#include "session/interest/index_walk.h"
 #include "session/interest/peer_interest.h"
 #include "session/shard_context.h"
 
@@ -39,7 +40,7 @@ class LeafBoard {
   /// Its imports or mappings may have changed.
   void OnAccountChanged(AccountId account);
 
-  bool busy() const { return walking_ || !telling_.empty() || !dissolving_.empty(); }
+  bool busy() const { return walk_.is_active() || !telling_.empty() || !dissolving_.empty(); }
   void Continue();
 
   // For an upgrade. The first walk compares what the links were told with the index.
@@ -59,7 +60,7 @@ class LeafBoard {
     uint64_t complete_after = 0;     // that many walks
     bool is_inherited = false;
   };
-  static constexpr size_t kPieceFilters = 1024;
+  static constexpr size_t kPieceFilters = IndexWalk::kPieceFilters;
 
   Table* Find(AccountId account);
   void BeginWalk(AccountId account, Table& table);
@@ -77,8 +78,7 @@ class LeafBoard {
   std::vector<LeafTraffic*> awaiting_walk_;
   uint64_t walks_ = 0;  // that have ended
   uint64_t walks_wanted_ = 0;
-  bool walking_ = false;
-  uint32_t walk_from_ = 0;
+  IndexWalk walk_;
   base::Timer blocked_timer_ = base::Timer::Bind<&LeafBoard::TryBlocked>(this);
 };
 

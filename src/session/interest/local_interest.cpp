@@ -32,7 +32,8 @@ LocalInterest::LocalInterest(ShardContext& context)
     : context_(context), leaves_(std::make_unique<LeafBoard>(context)) {}
 
 bool LocalInterest::busy() const {
-  return walking_ || !newcomers_.empty() || !dropped_.empty() || leaves_->busy() || gateways_busy();
+  return walk_.is_active() || !newcomers_.empty() || !dropped_.empty() || leaves_->busy() ||
+         gateways_busy();
 }
 
 bool LocalInterest::gateways_busy() const {
@@ -127,7 +128,8 @@ void LocalInterest::Enter(Table& table, Filter& pinned, uint32_t weight) {
   if (weight != told) {
     // nats-server, where it remembers who matches a subject, adds a new group there as one member,
     // whatever its weight; only another weight makes it count. Its own servers tell every step.
-    if (told == 0 && weight > 1 && (!walking_ || inherits)) Tell(AnnouncementOf(pinned, 1));
+    if (told == 0 && weight > 1 && (!walk_.is_active() || inherits))
+      Tell(AnnouncementOf(pinned, 1));
     Tell(AnnouncementOf(pinned, weight));
     if (told != 0) table.sum.Remove(pinned.text(), pinned.queue(), told);
     if (weight != 0) table.sum.Add(pinned.text(), pinned.queue(), weight);
@@ -219,9 +221,7 @@ void LocalInterest::Leave(RouteInterest& route) {
   std::erase_if(newcomers_, [&](const Newcomer& known) { return known.route == &route; });
   DropTablesOfNobody();
   if (!routes_.empty()) return;
-  const ShardSet self = ShardSet{1} << context_.shard;
-  context_.outbox.interconnect().interest_listeners().fetch_and(~self, std::memory_order_relaxed);
-  walking_ = false;
+  walk_.Stop();
   downlinks_.Clear();
 }
 
@@ -239,11 +239,7 @@ void LocalInterest::DropTablesOfNobody() {
 }
 
 void LocalInterest::BeginWalk() {
-  const ShardSet self = ShardSet{1} << context_.shard;
-  context_.outbox.interconnect().interest_listeners().fetch_or(self, std::memory_order_relaxed);
-  base::FullFence();  // the walk sees whatever was changed by those who did not see the bit
-  walking_ = true;
-  walk_from_ = 0;
+  walk_.Begin(context_.outbox.interconnect().interest_listeners(), context_.shard);
 }
 
 bool LocalInterest::Continue() {
@@ -264,8 +260,7 @@ bool LocalInterest::ContinueDropping() {
 }
 
 bool LocalInterest::ContinueWalk() {
-  if (!walking_) return false;
-  walk_from_ = context_.index.Walk(walk_from_, kPieceFilters, [&](Filter& filter) {
+  const bool has_ended = walk_.Continue(context_.index, [&](Filter& filter) {
     if (filter.remote() && filter.leaf() != nullptr &&
         PeerOf(filter).holder == leaf::Holder::kDownlink) {
       OnPeerInterest(PeerInterest::Of(filter));
@@ -273,9 +268,8 @@ bool LocalInterest::ContinueWalk() {
     if (filter.remote() || AnnouncedWeight(filter) == 0 || !IsCarried(filter.account())) return;
     if (context_.index.TryPin(filter)) Look(filter);
   });
-  walking_ = walk_from_ != 0;
-  if (!walking_) WithdrawInherited();
-  return walking_;
+  if (has_ended) WithdrawInherited();
+  return walk_.is_active();
 }
 
 // What the walk has not found is gone. These are few, because clients keep their subscriptions.
@@ -310,7 +304,7 @@ bool LocalInterest::ContinueNewcomers() {
         newcomer.knows_downlinks ||
         downlinks_.Visit(newcomer.downlinks_told, kPieceFilters,
                          [&](const PeerInterest& sum) { newcomer.route->TellDownlink(sum); });
-    if (!done || !newcomer.knows_downlinks || walking_) return false;
+    if (!done || !newcomer.knows_downlinks || walk_.is_active()) return false;
     newcomer.route->OnToldAll();
     return true;
   });

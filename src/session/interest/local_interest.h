@@ -15,6 +15,7 @@
 #include "delivery/accounts.h"
 #include "delivery/shard_messages.h"
 #include "session/interest/downlink_sums.h"
+#include "session/interest/index_walk.h"
 #include "session/interest/inherited_interest.h"
 #include "session/interest/interest_sum.h"
 #include "session/vocabulary.h"
@@ -136,7 +137,7 @@ class LocalInterest {
     std::string downlinks_told = {};  // a cursor
     bool knows_downlinks = false;
   };
-  static constexpr size_t kPieceFilters = 1024;
+  static constexpr size_t kPieceFilters = IndexWalk::kPieceFilters;
 
   unsigned shard_id() const;
   bool gateways_busy() const;
@@ -164,8 +165,7 @@ class LocalInterest {
   std::vector<RouteInterest*> routes_;
   std::vector<Newcomer> newcomers_;
   std::vector<Entry> dropped_;  // of tables that nobody needs any more, still pinned
-  bool walking_ = false;
-  uint32_t walk_from_ = 0;  // a place in the index
+  IndexWalk walk_;
   bool held_ = false;
   std::vector<subject::Filter*> held_back_;  // pinned
 };
