@@ -1,14 +1,10 @@
 // The gateways of one shard.
 #pragma once
 
-#include <cstdint>
 #include <memory>
-#include <vector>
-
-#include <absl/container/flat_hash_map.h>
 
 #include "shard/gateway_records.h"
-#include "shard/handover_record.h"
+#include "shard/peer_links.h"
 
 namespace martlet::session {
 struct GatewayContext;
@@ -17,15 +13,11 @@ struct SharedGateways;
 
 namespace martlet::shard {
 
-class Connection;
-class GatewayConnection;
-class Shard;
-
 /// Adopts the sockets of gateways, performs the control shard's actions on them, and reports their
 /// events.
 ///
 /// Thread: its shard's.
-class Gateways {
+class Gateways final : public PeerLinks {
  public:
   /// `shared` is null if the server has no gateways.
   Gateways(Shard& shard, session::SharedGateways* shared);
@@ -37,32 +29,20 @@ class Gateways {
   /// Owns the action.
   void Perform(const GatewayActionRecord& record);
   void Report(gateway::LinkEvent event);
-  /// Its session has ended. The socket may still have output to send.
-  void Forget(GatewayConnection& connection);
-  void OnDestroyed(GatewayConnection& connection) { std::erase(ending_, &connection); }
+  void CloseAll() override;
 
-  /// Closes the links that a reload has taken out of `pinned_certs`.
-  void OnSettings(const GatewayOptions& before);
-  /// All of them, for the end of the server.
-  void CloseAll();
-
-  // For an upgrade, as in Routes.
-  Staying::Count Count() const;
-  bool Has(const Connection& connection) const;
-  bool CloseThoseThatCannotStay();
+  // For an upgrade.
   /// These two REQUIRE that the server has gateways.
   void Export(handover::Writer& out);
   void Import(handover::Reader& in);
-  void FinishImport();
+  void FinishImport() override;
 
  private:
   void UpdateRelay();
+  void ReportClosed(cluster::LinkClosed closed) override { Report(closed); }
+  PeerConnection* ImportConnection(int fd, handover::Reader& in) override;
 
-  Shard& shard_;
-  const std::unique_ptr<session::GatewayContext> context_;          // null: no gateways
-  absl::flat_hash_map<gateway::LinkId, GatewayConnection*> links_;  // that are still in the books
-  std::vector<GatewayConnection*> ending_;                          // that are not
-  uint64_t flush_until_ms_ = 0;  // 0: no upgrade is closing links
+  const std::unique_ptr<session::GatewayContext> context_;  // null: no gateways
 };
 
 }  // namespace martlet::shard

@@ -27,32 +27,15 @@ std::vector<std::string> AcceptedHosts(const std::string& dialed, const Options&
 
 }  // namespace
 
-RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd, cluster::LinkId link,
-                                 session::Peer peer, const std::string* dialed_host)
-    : Connection(shard, std::move(fd), session_),
-      session_(shard.context(), *this, *this, link, std::move(peer), dialed_host != nullptr),
-      dialed_(dialed_host != nullptr),
-      dialed_host_(dialed_ ? *dialed_host : std::string()) {
-  session::TlsPointer tls = shard.context().settings->listeners.route_tls;
-  if (tls == nullptr) return;
-  shard.context().timers.Arm(handshake_timer_, delivery::ToMs(tls->options().timeout));
-  const Options& options = shard.context().settings->options;
-  SetLayer(dialed_ ? std::make_unique<transport::TlsLayer>(
-                         std::move(tls), AcceptedHosts(*dialed_host, options), *this)
-                   : std::make_unique<transport::TlsLayer>(
-                         std::move(tls), transport::TlsLayer::Terms{.first = true}, *this));
-}
-
 RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd,
                                  session::RouteHandover::Identity identity)
-    : Connection(shard, std::move(fd), session_),
+    : PeerConnection(shard.routes(), std::move(fd), session_, identity.solicited),
       session_(shard.context(), *this, *this, identity.id, std::move(identity.peer),
-               identity.solicited),
-      dialed_(identity.solicited) {}
-
-RouteConnection::~RouteConnection() { shard_.routes().OnDestroyed(*this); }
+               identity.solicited) {}
 
 void RouteConnection::Export(handover::Writer& out) {
+  if ((shard_.handover().features() & handover::kLeafLinks) == 0)
+    session_.interest().WithdrawDownlinks();
   session::RouteHandover::Export(session_, out);
   out.Text(dialed_host_);
   out.Text(peer_key_);
@@ -67,79 +50,49 @@ void RouteConnection::Import(handover::Reader& in) {
   OpenHandedOver();
 }
 
-void RouteConnection::Start() {
+void RouteConnection::Start(std::string dialed_host) {
+  const session::ServerSettings& settings = *shard_.context().settings;
+  dialed_host_ = std::move(dialed_host);
+  BeginTls(settings.listeners.route_tls, AcceptedHosts(dialed_host_, settings.options));
   session_.Start();
   Open();
 }
 
-// Source: docs/internals/spec/cluster-behaviour.md section 16.
-bool RouteConnection::OnHandshake() {
-  if (session_.Logs(base::LogLevel::kDebug)) {
-    session_.Log(base::LogLevel::kDebug, dialed_ ? "Starting TLS route client handshake"
-                                                 : "Starting TLS route server handshake");
-  }
-  return true;
-}
-
-void RouteConnection::OnSecured(proto::TlsFacts tls) {
-  handshake_timer_.Disarm();
+void RouteConnection::KeepTls(proto::TlsFacts tls) {
   if (!tls.certificates.empty()) peer_key_ = tls.certificates.front().spki_sha256;
-  if (!dialed_) tls_ = std::make_shared<const proto::TlsFacts>(tls);
-  if (!session_.Logs(base::LogLevel::kDebug)) return;
-  session_.Log(base::LogLevel::kDebug, "TLS handshake complete");
-  session_.Log(base::LogLevel::kDebug,
-               "TLS version " + std::string(tls.version) + ", cipher suite " + tls.cipher_suite);
-}
-
-void RouteConnection::OnHandshakeTimeout() {
-  session_.Log(base::LogLevel::kError, "TLS route handshake error: i/o timeout");
-  session_.Close(proto::CloseReason::kTlsHandshakeFailure);
-}
-
-void RouteConnection::LogEnd(const transport::Layer::End& end) {
-  constexpr std::string_view kTls = "TLS handshake error: ";
-  std::string text = end.error;
-  if (text.starts_with(kTls)) text.insert(std::string_view("TLS ").size(), "route ");
-  session_.Log(base::LogLevel::kError, text);
+  if (!dialed_) tls_ = std::make_shared<const proto::TlsFacts>(std::move(tls));
 }
 
 void RouteConnection::Tell(cluster::Event event) { shard_.routes().Tell(std::move(event)); }
 
 void RouteConnection::OnRouteConnect(proto::RouteConnect connect) {
-  Tell(cluster::ConnectCame{link(), std::move(connect), std::move(tls_)});
+  Tell(cluster::ConnectCame{id(), std::move(connect), std::move(tls_)});
 }
 
 void RouteConnection::OnRouteInfo(proto::RouteInfo info) {
-  Tell(cluster::InfoCame{link(), std::move(info)});
+  Tell(cluster::InfoCame{id(), std::move(info)});
 }
 
 void RouteConnection::OnRouteError(std::string_view text) {
-  Tell(cluster::ErrorCame{link(), std::string(text)});
+  Tell(cluster::ErrorCame{id(), std::string(text)});
 }
 
-void RouteConnection::OnRoutePong() { Tell(cluster::PongCame{link()}); }
+void RouteConnection::OnRoutePong() { Tell(cluster::PongCame{id()}); }
 
 void RouteConnection::OnRouteFrame(std::string_view frame) {
   using proto::RaftOffer;
   if (!RaftOffer::Is(frame.substr(std::min(FramePort::kStampBytes, frame.size()))))
-    return shard_.routes().OnFrame(link(), frame);
+    return shard_.routes().OnFrame(id(), frame);
   // Only who has dialed knows an address of the other side's route port.
   if (!dialed_ || frame.size() != FramePort::kStampBytes + RaftOffer::kBytes) return;
   const session::Peer& peer = session_.peer();
   const std::vector<std::string> hosts = AcceptedHosts(
       dialed_host_.empty() ? peer.ip : dialed_host_, shard_.context().settings->options);
-  shard_.routes().OnFrame(link(), RaftPeers::AddressOffer(frame, peer.ip, peer.port, hosts));
+  shard_.routes().OnFrame(id(), RaftPeers::AddressOffer(frame, peer.ip, peer.port, hosts));
 }
 
 void RouteConnection::OnRouteRoundTrip(uint64_t ns) {
-  Tell(cluster::RoundTrip{link(), std::chrono::nanoseconds(ns)});
-}
-
-void RouteConnection::LeaveBooks() {
-  handshake_timer_.Disarm();
-  session_.Detach();
-  shard_.routes().Forget(*this);
-  Tell(cluster::LinkClosed{link(), session_.close_reason()});
+  Tell(cluster::RoundTrip{id(), std::chrono::nanoseconds(ns)});
 }
 
 }  // namespace martlet::shard

@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
-#include <sys/socket.h>
 #include <utility>
 #include <variant>
 
 #include "base/check.h"
-#include "base/net_address.h"
 #include "shard/frame_port.h"
 #include "shard/route_connection.h"
 #include "shard/shard.h"
@@ -41,20 +39,17 @@ void FitForRoute(int fd, const Options& options) {
 
 }  // namespace
 
-RouteConnection* Routes::Adopt(const AdoptRouteRecord& record) {
+Connection* Routes::Adopt(const AdoptRouteRecord& record) {
   base::UniqueFd fd(record.fd);
   const std::unique_ptr<const std::string> dialed_host(record.dialed_host);
   FitForRoute(fd.get(), shard_.context().settings->options);
-  base::SocketAddress address;
-  if (::getpeername(fd.get(), address.get(), &address.length) != 0) {
-    Tell(cluster::LinkClosed{record.link, proto::CloseReason::kClientClosed});
-    return nullptr;
-  }
-  auto* connection = new RouteConnection(shard_, std::move(fd), record.link,
-                                         {address.host(), address.port()}, dialed_host.get());
-  links_.emplace(record.link, connection);
-  connection->Start();
-  if (flush_until_ms_ != 0) connection->route().Close(proto::CloseReason::kServerShutdown);
+  const std::optional<session::Peer> peer = PeerOf(fd.get(), record.link);
+  if (!peer) return nullptr;
+  auto* connection =
+      new RouteConnection(shard_, std::move(fd),
+                          {.id = record.link, .peer = *peer, .solicited = dialed_host != nullptr});
+  connection->Start(dialed_host != nullptr ? *dialed_host : "");
+  Add(*connection);
   return connection;
 }
 
@@ -99,16 +94,15 @@ struct Routes::Performer {
 
 void Routes::Perform(const RouteActionRecord& record) {
   const std::unique_ptr<cluster::Action> action(record.action);
-  const auto found = links_.find(record.link);
-  if (found == links_.end()) return;  // it has gone, and said so
-  std::visit(Performer{found->second->route()}, *action);
+  if (auto* const connection = static_cast<RouteConnection*>(Find(record.link)))
+    std::visit(Performer{connection->route()}, *action);
 }
 
 void Routes::SendFrames() {
   for (FrameLanes* const lanes : frames_) {
     lanes->outbound.Drain([&](cluster::LinkId link, std::string_view frame) {
-      const auto found = links_.find(link);
-      if (found != links_.end() && found->second->route().SendFrame(frame)) return;
+      auto* const connection = static_cast<RouteConnection*>(Find(link));
+      if (connection != nullptr && connection->route().SendFrame(frame)) return;
       lanes->inbound.Push(link, {}, {});
     });
   }
@@ -125,28 +119,39 @@ void Routes::Tell(cluster::Event event) {
       RouteEventRecord{delivery::RecordKind::kRouteEvent, new cluster::Event(std::move(event))});
 }
 
-void Routes::Forget(RouteConnection& connection) {
-  links_.erase(connection.link());
-  ending_.push_back(&connection);
+bool Routes::is_idle() const {
+  return !shard_.context().interest->busy() && !has_frames() &&
+         std::ranges::all_of(links_, [](const auto& link) { return link.second->can_stay(); });
 }
 
-void Routes::OnSettings(const ClusterOptions& before) {
-  const auto& pins = shard_.context().settings->options.cluster.tls.pinned_certs;
-  if (pins.empty() || pins == before.tls.pinned_certs) return;
-  size_t closed = 0;
-  for (const auto& [link, connection] : links_) {
-    if (std::ranges::count(pins, connection->peer_key()) > 0) continue;
-    connection->route().Close(proto::CloseReason::kTlsHandshakeFailure);
-    ++closed;
-  }
-  if (closed == 0) return;
-  LOG_INFO(shard_.context().log, "Disconnect %zu clients due to pinned certs reload", closed);
+void Routes::Export(handover::Writer& out) {
+  const handover::Writer::Group group(out);
+  shard_.context().interest->Export(out);
+  shard_.context().barriers->Export(out);
+  ExportLinks(out);
+  if ((shard_.handover().features() & handover::kLeafLinks) != 0)
+    shard_.context().interest->downlinks().Export(out);
 }
 
-void Routes::CloseAll() {
-  for (const auto& [link, connection] : links_) {
-    connection->route().Close(proto::CloseReason::kServerShutdown);
-  }
+void Routes::Import(handover::Reader& in) {
+  handover::Reader fields = in.Group();
+  bool has_interest =
+      fields.IsolateNext([&](handover::Reader& part) { shard_.context().interest->Import(part); });
+  fields.IsolateNext([&](handover::Reader& part) { shard_.context().barriers->Import(part); });
+  ImportLinks(fields);
+  if (!fields.ok()) return;
+  has_interest &= fields.IsolateNext([&](handover::Reader& part) {
+    shard_.context().interest->downlinks().Import(part, shard_.context().accounts);
+  });
+  if (!has_interest) LeaveOutAll();
 }
+
+PeerConnection* Routes::ImportConnection(int fd, handover::Reader& in) {
+  session::RouteHandover::Identity identity = session::RouteHandover::ImportIdentity(in);
+  if (!MayImport(fd, identity.id, in)) return nullptr;
+  return new RouteConnection(shard_, base::UniqueFd(fd), std::move(identity));
+}
+
+void Routes::FinishImport() { shard_.context().interest->FinishImport(); }
 
 }  // namespace martlet::shard

@@ -7,45 +7,29 @@
 #include <utility>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
-#include <martlet/options.h>
-
 #include "cluster/events.h"
 #include "handover/fields.h"
 #include "shard/control_messages.h"
 #include "shard/frame_lane.h"
-#include "shard/handover_record.h"
+#include "shard/peer_links.h"
 
 namespace martlet::shard {
-
-class Connection;
-class RouteConnection;
-class Shard;
 
 /// Adopts the sockets of routes, performs the control shard's actions on them, and reports their
 /// events.
 ///
 /// Thread: its shard's.
-class Routes {
+class Routes final : public PeerLinks {
  public:
   /// `frames` are borrowed, by stream shard; none: the server has no use for frames.
   Routes(Shard& shard, std::vector<FrameLanes*> frames)
-      : shard_(shard), frames_(std::move(frames)) {}
+      : PeerLinks(shard, "route", &Staying::routes), frames_(std::move(frames)) {}
 
-  bool empty() const { return links_.empty(); }
   /// The socket is one of a route from now on; the shard owns the connection.
-  RouteConnection* Adopt(const AdoptRouteRecord& record);
+  Connection* Adopt(const AdoptRouteRecord& record);
   /// Owns the action.
   void Perform(const RouteActionRecord& record);
   void Tell(cluster::Event event);
-  /// Its session has ended. The socket may still have output to send.
-  void Forget(RouteConnection& connection);
-  void OnDestroyed(RouteConnection& connection) { std::erase(ending_, &connection); }
-  /// Closes the routes that a reload has taken out of `pinned_certs`.
-  void OnSettings(const ClusterOptions& before);
-  /// All of them, for the end of the server.
-  void CloseAll();
 
   bool has_frames() const {
     return std::ranges::any_of(frames_, [](FrameLanes* one) { return one->outbound.HasWork(); });
@@ -62,30 +46,22 @@ class Routes {
     }
   }
 
-  // For an upgrade (routes_handover.cpp). Routes that are in their handshake do not stay.
+  // For an upgrade.
 
-  [[gnu::cold]] Staying::Count Count() const;
-  /// Also one that is closing.
-  [[gnu::cold]] bool Has(const Connection& connection) const;
-  /// To be called until it returns true: their sockets are gone. That takes at most a second.
-  [[gnu::cold]] bool CloseThoseThatCannotStay();
   /// Whether the routes have been told all interest, and none is about to end.
   [[gnu::cold]] bool is_idle() const;
   /// With the interest that they have been told, and the barriers that wait for them.
-  /// REQUIRES: no send is in flight. They are of no use afterwards.
   [[gnu::cold]] void Export(handover::Writer& out);
   [[gnu::cold]] void Import(handover::Reader& in);
-  /// REQUIRES: all shards have put their subscriptions into the index.
-  [[gnu::cold]] void FinishImport();
+  [[gnu::cold]] void FinishImport() override;
 
  private:
   struct Performer;
 
-  Shard& shard_;
+  void ReportClosed(cluster::LinkClosed closed) override { Tell(closed); }
+  PeerConnection* ImportConnection(int fd, handover::Reader& in) override;
+
   const std::vector<FrameLanes*> frames_;
-  absl::flat_hash_map<cluster::LinkId, RouteConnection*> links_;  // that are still in the books
-  std::vector<RouteConnection*> ending_;                          // that are not
-  uint64_t flush_until_ms_ = 0;                                   // 0: no upgrade is closing routes
 };
 
 }  // namespace martlet::shard

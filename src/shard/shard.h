@@ -1,6 +1,7 @@
 // One data shard: a thread, a loop, its connections.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -156,6 +157,7 @@ class Shard {
   Admission& admission() { return admission_; }
   Routes& routes() { return routes_; }
   Gateways& gateways() { return gateways_; }
+  std::array<PeerLinks*, 2> peer_links() { return {&routes_, &gateways_}; }
   ApiRelay& api_relay() { return api_relay_; }
   /// For so long, a connection to the route port may be one for a stream shard.
   void ExpectRaftConnection(std::chrono::nanoseconds time) {

@@ -105,8 +105,7 @@ void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
     if (announces && !stays && !client.is_leaf_link() && client.SendLameDuckInfo())
       ++answer.announced;
   }
-  answer.staying.routes = shard_.routes_.Count();
-  answer.staying.gateways = shard_.gateways_.Count();
+  for (const PeerLinks* const links : shard_.peer_links()) links->Count(answer.staying);
 }
 
 bool ShardHandover::CloseStreams(HandoverRecord& answer) {
@@ -127,9 +126,8 @@ bool ShardHandover::CloseClients() {
   next_look_ms_ = shard_.now_ms() + 1;
   const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
   std::vector<Connection*> leaving = Leaving();
-  std::erase_if(leaving, [this](const Connection* one) {
-    return shard_.routes_.Has(*one) || shard_.gateways_.Has(*one);
-  });
+  for (const PeerLinks* const links : shard_.peer_links())
+    std::erase_if(leaving, [&](const Connection* one) { return links->Has(*one); });
   for (Connection* const connection : leaving) {
     if (is_late) {
       connection->Abort();
@@ -141,8 +139,9 @@ bool ShardHandover::CloseClients() {
 }
 
 bool ShardHandover::ClosePeers() {
-  const bool routes_stay = shard_.routes_.CloseThoseThatCannotStay();
-  return shard_.gateways_.CloseThoseThatCannotStay() && routes_stay;
+  bool all_stay = true;
+  for (PeerLinks* const links : shard_.peer_links()) all_stay &= links->CloseThoseThatCannotStay();
+  return all_stay;
 }
 
 // A copy, because closing one handles records, which may bring new connections.
@@ -344,8 +343,7 @@ void ShardHandover::CloseUnusable() {
 }
 
 void ShardHandover::FinishImport() {
-  shard_.routes_.FinishImport();
-  shard_.gateways_.FinishImport();
+  for (PeerLinks* const links : shard_.peer_links()) links->FinishImport();
   CloseUnusable();
   for (const auto& [id, recipient] : shard_.context_.clients) {
     session::ClientSession& client = session::AsClient(*recipient);

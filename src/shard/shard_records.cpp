@@ -187,8 +187,7 @@ void Shard::TakeSettings(const SettingsRecord& record) {
   settings_taken_ = true;
   for (const auto& [key, route] : context_.routes)
     session::AsRoute(*route).interest().OnPermissions(before.options.cluster);
-  routes_.OnSettings(before.options.cluster);
-  gateways_.OnSettings(before.options.gateway);
+  for (PeerLinks* const links : peer_links()) links->OnSettings(before.options);
   clients_.OnSettings(before, record.tell_clients);
   if (mqtt_ != nullptr) mqtt_->OnSettings(before.options);
   api_relay_.Update();
@@ -247,8 +246,7 @@ void Shard::TellClientsGone() {
 
 void Shard::StopRoutes() {
   routes_stop_ = true;
-  routes_.CloseAll();
-  gateways_.CloseAll();
+  for (PeerLinks* const links : peer_links()) links->CloseAll();
   if (streams_ != nullptr) streams_->peers().CloseAll();
   clients_.CloseLastLinks();
 }
