@@ -72,7 +72,6 @@ struct FlagInfo {
   std::string_view group;               // as in the usage text
   std::string_view help;
   bool takes_value = true;
-  bool supported = true;  // by this release
 };
 std::vector<FlagInfo> AllFlags();
 

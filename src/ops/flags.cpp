@@ -341,21 +341,6 @@ struct Set {
     return set(parsed, value);
   }
   Complaint operator()(SetText set) const { return set(parsed, text); }
-  // What asks for nothing, like -tls=false, is no reason to refuse.
-  Complaint operator()(Later type) const {
-    if (type == Later::kInt) {
-      int64_t number = 0;
-      if (Complaint complaint = ParseFlagInt(text, number)) return complaint;
-      parsed.unsupported = number != 0;
-    } else if (type == Later::kBool) {
-      const std::optional<bool> value = ParseFlagBool(text);
-      if (!value) return "parse error";
-      parsed.unsupported = *value;
-    } else if (type == Later::kText) {
-      parsed.unsupported = !text.empty();
-    }
-    return nullptr;
-  }
 };
 
 }  // namespace

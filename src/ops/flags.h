@@ -57,28 +57,16 @@ struct Parsed {
 using SetBool = void (*)(Parsed&, bool);
 using SetInt = Complaint (*)(Parsed&, int64_t);
 using SetText = Complaint (*)(Parsed&, std::string_view);
-/// Flags of the reference that do not work yet. Their values are checked nevertheless, and an
-/// invalid one is reported first.
-enum class Later : uint8_t {
-  kBool,
-  kInt,
-  kText,
-  kDetail,  // a text that only has a meaning with another missing flag
-};
 
 struct Flag {
   std::array<std::string_view, 3> names;
   Group group;
   std::string_view synopsis;  // left column of the usage text
   std::string_view help;      // right column
-  std::variant<SetBool, SetInt, SetText, Later> set;
+  std::variant<SetBool, SetInt, SetText> set;
   bool value_is_optional = false;  // as for a boolean: without "=", the value is "true"
 
-  bool is_bool() const {
-    if (value_is_optional) return true;
-    const Later* later = std::get_if<Later>(&set);
-    return later != nullptr ? *later == Later::kBool : std::holds_alternative<SetBool>(set);
-  }
+  bool is_bool() const { return value_is_optional || std::holds_alternative<SetBool>(set); }
 };
 
 /// In the order of the reference's usage text, except for Martlet's own group. Valid as long as the

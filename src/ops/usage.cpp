@@ -14,8 +14,7 @@ std::vector<FlagInfo> AllFlags() {
     FlagInfo info{.names = {},
                   .group = TitleOf(flag.group),
                   .help = flag.help,
-                  .takes_value = !flag.is_bool(),
-                  .supported = !std::holds_alternative<Later>(flag.set)};
+                  .takes_value = !flag.is_bool()};
     for (const std::string_view name : flag.names) {
       if (!name.empty()) info.names.push_back(name);
     }
@@ -46,7 +45,6 @@ std::string UsageText() {
     const size_t column = out.size() - (out.rfind('\n') + 1);
     out.append(kHelpColumn - column, ' ');
     append_indented(flag.help, kHelpColumn);
-    if (std::holds_alternative<Later>(flag.set)) out += " (not supported yet)";
     out += '\n';
   }
   return out + "\n";

@@ -285,12 +285,6 @@ TEST(CommandLine, EveryNameOfTheTableIsKnown) {
   for (const FlagInfo& flag : AllFlags()) {
     for (const std::string_view name : flag.names) {
       const std::string dashed = std::string("-").append(name);
-      const bool is_detail = name == "sd" || name == "store_dir";  // of what is missing
-      if (!flag.supported && !is_detail) {
-        const std::vector<std::string> wanted = {std::string(name)};
-        EXPECT_EQ(Invoke({dashed + "=1"}).unsupported, wanted);
-        EXPECT_EQ(Invoke({"-" + dashed + "=1"}).unsupported, wanted);
-      }
       if (flag.takes_value) {
         EXPECT_TRUE(Exit({dashed}).err.starts_with("flag needs an argument: " + dashed + "\n"));
       } else {
