@@ -252,7 +252,6 @@ void Shard::SettleTouched() {
       session->ClearTouched();
       static_cast<Connection&>(session->transport()).Settle();
     }
-    settles_ += settling_.size();
     settling_.clear();
   }
 }

@@ -42,7 +42,6 @@
 #include "shard/control_messages.h"
 #include "shard/drop_report.h"
 #include "shard/gateways.h"
-#include "shard/gather_policy.h"
 #include "shard/placement.h"
 #include "shard/reply_spin_policy.h"
 #include "shard/resolver_port.h"
@@ -208,7 +207,6 @@ class Shard {
   int64_t SpinBudget(bool awaits_reply) const;
   bool Spin(uint64_t idle_since_ns, int64_t patience_ns, uint64_t due_ns);
   void Sleep(int64_t timeout_ns);
-  bool Gather(uint64_t due_ns);
   bool PollsCard();
   void PollCard(uint64_t due_ns);
   void MeasureBusy(uint64_t waited_ns);
@@ -285,8 +283,6 @@ class Shard {
   TurnWatch turn_watch_;
   SpinPolicy spin_policy_;
   BatchPolicy batch_policy_;
-  GatherPolicy gather_policy_{shared_.tuning.gather_cpus};
-  uint64_t settles_ = 0;  // of connections, nearly all for a send
   ReplySpinPolicy reply_spin_policy_;
   bool has_woken_shard_ = false;  // since the last wait
   uint64_t busy_poll_ns_ = 0;     // 0: the loop does not poll the card

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "base/clock.h"
@@ -45,7 +44,7 @@ void Shard::Wait() {
   if (patience != 0 && busy_poll_ns_ != 0 && PollsCard()) {
     patience == SpinPolicy::kForever ? PollCard(due) : Sleep(timeout_ns);
   } else {
-    const bool has_work = patience == 0 ? Gather(due) : Spin(idle_since, patience, due);
+    const bool has_work = patience != 0 && Spin(idle_since, patience, due);
     if (!has_work && now_ns_ < due)
       Sleep(timeout_ns < 0 ? timeout_ns : static_cast<int64_t>(due - now_ns_));
   }
@@ -129,28 +128,6 @@ void Shard::Sleep(int64_t timeout_ns) {
   loop_->SubmitAndWait(HasInput() ? 0 : timeout_ns);
   interconnect.MarkAwake(id_);
   now_ns_ = loop_->Now();
-}
-
-/// Under overload, sleeps for a time that nothing ends early. True: work has come meanwhile.
-bool Shard::Gather(uint64_t due_ns) {
-  if (tuning().gather_cpus == 0 || streams_ != nullptr) return false;
-  if (gather_policy_.WindowEnds(now_ns_)) {
-    gather_policy_.Judge(
-        {.now_ns = now_ns_,
-         .waited_ns = resources_.CpuWaitNs(),
-         .process_cpu_ns = base::ProcessCpuNanoseconds(),
-         .messages = context_.stats.all_messages(),
-         .bytes = loop_->stats().received_bytes.Get() + context_.stats.all_out_bytes(),
-         .transfers = loop_->stats().completions.Get() + settles_});
-  }
-  const int64_t gather_ns = gather_policy_.gather_ns();
-  if (gather_ns == 0 || loop_->Poll() || context_.outbox.blocked()) return false;
-  loop_->SubmitAndWait(0);
-  std::this_thread::sleep_for(
-      std::chrono::nanoseconds(std::min(static_cast<uint64_t>(gather_ns), due_ns - now_ns_)));
-  loop_->SubmitAndWait(0);
-  now_ns_ = loop_->Now();
-  return HasInput() || loop_->Poll();
 }
 
 bool Shard::PollsCard() {

@@ -1,6 +1,5 @@
 #include "shard/tuning.h"
 
-#include <algorithm>
 #include <cstdio>
 
 #include "shard/batch_policy.h"
@@ -44,10 +43,6 @@ Tuning TuningOf(Profile profile, unsigned shards, const CpuShare& share) {
                    .receive_cap_bytes = kCacheBytes,
                    .spread_cap_bytes = 4 * kCacheBytes,
                    .send_bytes_max = kCacheBytes};
-  if (profile != Profile::kLatency && !SharedCpus(shards, share).empty()) {
-    const auto cpus = static_cast<double>(share.cpus);
-    tuning.gather_cpus = share.quota > 0 ? std::min(cpus, share.quota) : cpus;
-  }
   if (profile == Profile::kThroughput) {
     tuning.why = "gathers work for 50 to 110 us instead";
     tuning.batching = {.usec = BatchPolicy::kShortUsec, .completions = 64};

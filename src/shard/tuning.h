@@ -21,8 +21,7 @@ struct CpuShare {
 /// How a shard waits, and how much it takes on before it looks around. Docs: docs/tuning.md.
 struct Tuning {
   SpinMode spin = SpinMode::kNever;
-  std::string why;         // it spins or does not, in words for the log
-  double gather_cpus = 0;  // that the shards share, for GatherPolicy; 0: it is not used
+  std::string why;  // it spins or does not, in words for the log
   io::Batching batching;
   io::TurnBudget budget;
   size_t receive_cap_bytes = 0;  // from one connection, before others get their turn
