@@ -96,7 +96,8 @@ void InterestTable::Set(const Share& share, std::string_view subject, std::strin
   Place place = Find(key_);
   if (place.entry == place.home->end()) {
     if (weight == 0) return;
-    place.entry = place.home->emplace(key_, Entry{.number = next_number_++}).first;
+    const uint64_t number = sets_existing_ ? next_existing_++ : next_number_++;
+    place.entry = place.home->emplace(key_, Entry{.number = number}).first;
   }
   const Entry& entry = place.entry->second;
   int64_t delta = int64_t{weight} - static_cast<int64_t>(SumOf(entry, share.id << 1U));

@@ -80,6 +80,16 @@ class InterestTable {
   /// Whether anybody wants the filter.
   bool Has(std::string_view subject, std::string_view queue);
 
+  /// For a table whose listeners come before the existing interest. REQUIRES: it is new.
+  void ExpectExisting() { next_existing_ = std::exchange(next_number_, kExistingMax); }
+  /// Filters that `set` adds to such a table do not count as new.
+  template <class SetShares>
+  void AsExisting(SetShares set) {
+    sets_existing_ = next_existing_ < kExistingMax;
+    set();
+    sets_existing_ = false;
+  }
+
   /// It hears of new interest at once, and of the rest by Continue().
   void Add(Listener& listener);
   void Remove(Listener& listener);
@@ -108,6 +118,7 @@ class InterestTable {
   static constexpr unsigned kSpoke = 1;
   static constexpr unsigned kIsolated = 2;
   static constexpr size_t kHolders = 5;
+  static constexpr uint64_t kExistingMax = uint64_t{1} << 32U;
 
   struct Entry {
     std::array<uint64_t, kHolders> weights = {};
@@ -157,6 +168,8 @@ class InterestTable {
   std::array<std::vector<Listener*>, 4> listeners_;  // by kind
   size_t listener_count_ = 0;
   uint64_t next_number_ = 1;
+  uint64_t next_existing_ = kExistingMax;
+  bool sets_existing_ = false;
   std::string key_;
 };
 

@@ -60,6 +60,7 @@ void LeafBoard::Join(LeafTraffic& link) {
   std::unique_ptr<Table>& table = tables_[account];
   if (table == nullptr) {
     table = std::make_unique<Table>();
+    table->interest.ExpectExisting();
     BeginWalk(account, *table);
   } else if (link.role().is_spoke) {
     UpdateFixed(account, *table);  // the cluster may have a new name
@@ -162,10 +163,13 @@ void LeafBoard::ContinueWalk() {
   const bool has_ended = walk_.Continue(context_.index, [&](const subject::Filter& filter) {
     Table* const table = Find(filter.account());
     if (table == nullptr || table->complete_after <= walks_) return;
-    if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
-    const PeerInterest found = PeerInterest::Of(filter);
-    // Its shard has reported it already, with the depths that the index lacks.
-    if (!table->interest.IsImported(found.share, found.subject, found.queue)) OnPeerInterest(found);
+    table->interest.AsExisting([&] {
+      if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
+      const PeerInterest found = PeerInterest::Of(filter);
+      // Its shard has reported it already, with the depths that the index lacks.
+      if (!table->interest.IsImported(found.share, found.subject, found.queue))
+        OnPeerInterest(found);
+    });
   });
   if (!has_ended) return;
   if (++walks_ < walks_wanted_)
@@ -184,13 +188,13 @@ void LeafBoard::ContinueTelling() {
     LeafTraffic& link = *telling_.front();
     telling_.pop_front();
     Table& table = *Find(link.role().account);
-    if (!link.has_room()) {
+    if (table.complete_after > walks_) {
+      awaiting_walk_.push_back(&link);
+    } else if (!link.has_room()) {
       blocked_.push_back(&link);
       if (!blocked_timer_.armed()) context_.timers.Arm(blocked_timer_, kBlockedMs);
     } else if (!table.interest.Continue(link, kPieceFilters / 4)) {
       telling_.push_back(&link);
-    } else if (table.complete_after > walks_) {
-      awaiting_walk_.push_back(&link);
     } else {
       link.OnToldAll();
     }

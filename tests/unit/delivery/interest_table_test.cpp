@@ -183,5 +183,22 @@ TEST(DepthsLineTest, RefusesWhatItWouldNotWrite) {
     EXPECT_FALSE(DepthsLine::Parse(text)) << text;
 }
 
+// All at once, they could exceed the link's max_pending.
+TEST(InterestTable, ExistingFiltersThatComeAfterTheFirstLinkAreToldAtItsPace) {
+  InterestTable table;
+  table.ExpectExisting();
+  Peer peer(false, false, 1);
+  table.Add(peer);
+  table.AsExisting([&] {
+    for (const char* const subject : {"a", "b", "c"}) table.Set({}, subject, {}, 1);
+  });
+  table.Set({}, "new", {}, 1);
+  EXPECT_EQ(peer.known, (Known{{{"new", ""}, 1}}));
+  EXPECT_FALSE(table.Continue(peer, 2));
+  EXPECT_EQ(peer.known.size(), 3U);
+  EXPECT_TRUE(table.Continue(peer, 2));
+  EXPECT_EQ(peer.known.size(), 4U);
+}
+
 }  // namespace
 }  // namespace martlet::leaf
