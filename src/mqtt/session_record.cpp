@@ -30,6 +30,8 @@ void WriteWill(const Will& will, json::Writer& json) {
   json.OptionalMember("delay", will.delay_s);
   json.OptionalMember("user", will.user);
   json.OptionalMember("server", will.server);
+  json.OptionalMember("id", will.id);
+  json.OptionalMember("failures", will.failures);
   json.EndObject();
 }
 
@@ -184,6 +186,8 @@ std::optional<Will> ReadWill(const json::Value& object) {
     if (name == "delay") will.delay_s = Clamped<uint32_t>(value, kNever);
     if (name == "user") will.user = value.text;
     if (name == "server") will.server = value.text;
+    if (name == "id" && IsOneWord(value.text)) will.id = value.text;
+    if (name == "failures") will.failures = Clamped<uint32_t>(value, kWillFailuresMax);
   });
   return IsOneWord(will.subject) ? std::optional(std::move(will)) : std::nullopt;
 }
@@ -391,6 +395,13 @@ Deadlines DeadlinesOf(const SessionRecord& record, uint32_t expiry_max_s) {
   deadlines.end = after(record.has_ended ? 0 : std::min(record.expiry_s, expiry_max_s));
   if (record.will) deadlines.will = std::min(after(record.will->delay_s), deadlines.end);
   return deadlines;
+}
+
+void ClaimWill(SessionRecord& record, Will will, int64_t now_ms) {
+  will.delay_s = 0;
+  record.will = std::move(will);
+  record.disconnected_ms = now_ms + kWillClaimMs;
+  record.has_ended = false;
 }
 
 int64_t NextSweep(const SessionRecord& record, uint32_t expiry_max_s) {

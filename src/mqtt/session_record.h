@@ -31,6 +31,11 @@ struct Will {
   // For a retained one: its user, and the hash of the server that knows that user.
   std::string user = {};
   std::string server = {};
+  // See ClaimWill().
+  std::string id = {};    // of its message, so that a stream takes it once
+  uint32_t failures = 0;  // to store it; subscribers without QoS have it since the first
+
+  bool needs_store() const { return qos > 0 || retain; }
 };
 
 /// A durable consumer of a session.
@@ -110,6 +115,13 @@ struct Deadlines {
 };
 /// `expiry_max_s` is the server's limit, or kNever.
 Deadlines DeadlinesOf(const SessionRecord& record, uint32_t expiry_max_s);
+
+/// Keeps a will that is due in the record while its sender stores it. If the sender does not save
+/// the record again, a sweeper takes over after kWillClaimMs. The session lasts until then.
+void ClaimWill(SessionRecord& record, Will will, int64_t now_ms);
+inline constexpr int64_t kWillClaimMs = 20'000;
+/// Few, because the messages that fill a store may go only with the session.
+inline constexpr uint32_t kWillFailuresMax = 6;
 
 /// What has to be done about a record that no connection has.
 struct SweepPlan {

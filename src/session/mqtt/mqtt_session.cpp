@@ -70,6 +70,7 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
     if (outcome == Outcome::kNoAnswer && store_.has_written() &&
         account_.context().timers.now() < since_ms_ + kLastSaveMs) {
       presence_.Close();
+      if (has_claimed_will()) ClaimWill(record(), *record().will, mqtt_limits::UnixMs());
       store_.Continue(mqtt_limits::kRetryMs);
     }
     return FinishIfStored();
@@ -157,13 +158,32 @@ void MqttSession::End(Ending ending) {
   if (will_) account_.context().timers.Arm(timer_, kWillWaitMs);
   own.disconnected_ms = mqtt_limits::UnixMs() + (may_return ? kReturnMs : 0);
   own.has_ended = own.expiry_s == 0 && !may_return;
+  if (will_ && will_->needs_store()) {
+    will_->id = account_.service().NewMessageId();
+    ClaimWill(own, *will_, own.disconnected_ms);
+  }
   // A clean session that has not been saved may still have to discard an earlier one.
   store_.has_written() || !own.has_ended ? store_.Save() : store_.SaveOnlyToDiscard();
   FinishIfStored();
 }
 
+void MqttSession::EndClaim() {
+  mqtt::SessionRecord& own = record();
+  has_ended_claim_ = true;
+  if (writes_.has_failed()) {
+    ++own.will->failures;
+  } else {
+    own.will.reset();
+    own.disconnected_ms = mqtt_limits::UnixMs();
+    own.has_ended = own.expiry_s == 0;
+  }
+  store_.Save();
+}
+
 void MqttSession::FinishIfStored() {
   if (stage_ != Stage::kEnded || store_.is_busy() || !writes_.empty()) return;
+  if (has_claimed_will() && !has_ended_claim_ && !will_ && !store_.is_abandoned())
+    return EndClaim();
   presence_.Close();
   account_.service().Release(*this);
 }

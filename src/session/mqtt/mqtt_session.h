@@ -27,7 +27,7 @@ class MqttClient;
 ///
 /// Except at a takeover, a will is published when the last save has shown that no other connection
 /// has taken the session meanwhile, as after a partition. Without a quorum subscribers get it after
-/// a moment, and the streams when they are back.
+/// a moment, and the streams when they are back. The record keeps it until they have it.
 ///
 /// Ownership: owned by the MqttService, to which it reports its end.
 /// Thread:    its shard's.
@@ -94,6 +94,8 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   void AwaitPredecessor();
   void Claim();
   void SendWill(bool stores);
+  bool has_claimed_will() const { return record().will && !record().will->id.empty(); }
+  void EndClaim();
   void FinishIfStored();
   void OnTimer();
 
@@ -112,6 +114,7 @@ class MqttSession final : private SessionStore::Host, private StoreQueue::Host {
   uint64_t since_ms_;               // of the stages kWaiting and kEnded
   std::optional<mqtt::Will> will_;  // that waits for the last save
   bool is_will_delivered_ = false;
+  bool has_ended_claim_ = false;
   uint64_t will_until_ms_ = UINT64_MAX;  // then a successor stops waiting for it
   std::function<bool(std::string_view)> restart_feed_;
   SessionStore store_;

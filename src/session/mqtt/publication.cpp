@@ -212,7 +212,9 @@ void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers, bool
   std::string headers;
   mqtt::MakeHeaders({.qos = will.qos, .retain = will.retain}, will.properties,
                     mqtt_limits::UnixMs(), headers);
-  const std::string id = will.qos == 2 ? account.service().NewMessageId() : std::string();
+  const std::string id =
+      will.qos == 2 && will.id.empty() ? account.service().NewMessageId() : will.id;
+  delivers &= will.failures == 0;
   if (delivers) account.context().stats.mqtt_wills.Add();
   PublishWithCopies({.subject = will.subject,
                      .headers = headers,

@@ -98,6 +98,8 @@ class StoreQueue {
 
   MqttAccount& account() const { return account_; }
   bool empty() const { return writes_.empty(); }
+  /// Whether a required write has failed that no ack has reported.
+  bool has_failed() const { return failure_ != mqtt::Reason::kSuccess; }
   bool is_full() const { return writes_.size() >= kWritesMax || bytes_ >= kBytesMax; }
   /// For writers that can only be slowed down.
   bool is_overfull() const { return writes_.size() >= 64 * kWritesMax || bytes_ >= 8 * kBytesMax; }

@@ -53,7 +53,11 @@ class Sweeper::Job final : private StoreQueue::Host {
     if (plan_.will && sweeper_.HasReturned(hash_)) return Fail();
     if (!plan_.will) presence_.Close();
     if (!plan_.saves) return Purge({});
-    ApiRequest save = SaveRequest(account_, hash_, *record_, sequence_);
+    if (plan_.will && plan_.will->needs_store()) {
+      if (plan_.will->id.empty()) plan_.will->id = account_.service().NewMessageId();
+      ClaimWill(claim_.emplace(*record_), *plan_.will, mqtt_limits::UnixMs());
+    }
+    ApiRequest save = SaveRequest(account_, hash_, claim_ ? *claim_ : *record_, sequence_);
     // A nats-server keeps sessions in memory until it hears of another save.
     if (record_->connection.empty()) save.announces = hash_;
     Send(std::move(save), &Job::OnSaved);
@@ -63,14 +67,26 @@ class Sweeper::Job final : private StoreQueue::Host {
     if (!reply.ok()) return Fail();
     sequence_ = reply.sequence;
     account_.WakeSweepers();
-    if (has_expired_) account_.context().stats.mqtt_sessions_expired.Add();
+    if (has_expired_ && !claim_) account_.context().stats.mqtt_sessions_expired.Add();
     if (plan_.will && !sweeper_.HasReturned(hash_)) PublishWill(*plan_.will, writes_);
-    if (writes_.empty()) Purge({});
+    if (writes_.empty()) EndClaim({});
+  }
+
+  void EndClaim(const mqtt::ApiReply& /*reply*/) {
+    if (!claim_) return Purge({});
+    if (writes_.has_failed() && ++claim_->will->failures < mqtt::kWillFailuresMax) {
+      record_ = claim_;
+      plan_ = {};
+      has_expired_ = false;
+    }
+    claim_.reset();
+    plan_.will.reset();
+    Send(SaveRequest(account_, hash_, *record_, sequence_), &Job::OnSaved);
   }
 
   // By way of a request, because the next step may delete the queue that calls.
   void OnStoreProgress() override {
-    if (writes_.empty()) Send({.kind = ApiRequest::Kind::kWait}, &Job::Purge);
+    if (writes_.empty()) Send({.kind = ApiRequest::Kind::kWait}, &Job::EndClaim);
   }
   void OnAckDue(StoreQueue::Write& /*write*/) override {}
   void CheckSession() override {}
@@ -144,6 +160,7 @@ class Sweeper::Job final : private StoreQueue::Host {
   const uint64_t began_with_ = sweeper_.entries_[hash_].sequence;
   uint64_t sequence_ = 0;
   std::optional<mqtt::SessionRecord> record_;
+  std::optional<mqtt::SessionRecord> claim_;  // saved in its place until the will is stored
   mqtt::SweepPlan plan_;
   bool has_expired_ = false;
   bool purges_log_ = false;
