@@ -177,6 +177,7 @@ bool Group::MayApply(const Entry& change) const {
 std::shared_ptr<const Entry> Group::Next() {
   CHECK(has_next());
   EntryPtr entry = log_->entries.At(applied_.index + 1);
+  CHECK(entry->index == applied_.index + 1);
   log_->applied = applied_.index = entry->index;
   applied_.term = entry->term;
   if (entry->kind == Entry::Kind::kMembers) {
@@ -344,7 +345,11 @@ bool Group::Run(CoreCommand command, const std::vector<EntryPtr>& offered) {
 
 void Group::Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offered) {
   MemberLog& log = *log_;
+  // Raft is safe only if terms and commits never go back, and a member votes once in a term.
+  CHECK(term() >= log.term && committed() >= log.commit);
+  CHECK(term() > log.term || log.vote == 0 || log.vote == status_.vote);
   if (outcome.added > 0) {
+    CHECK(outcome.first_added > log.commit);
     log.CutAt(outcome.first_added);
     core_persisted_ = std::min(core_persisted_, log.persisted);
     for (const EntryPtr& entry : offered) {
