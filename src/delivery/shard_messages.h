@@ -200,6 +200,8 @@ struct StreamInterestRecord {
 struct BarrierRecord {
   RecordKind kind = RecordKind::kBarrier;
   uint8_t origin = 0;  // shard of the client
+  bool asks_routes = true;
+  bool asks_gateways = false;  // also those of the routes' peers
   subject::AccountId account = 0;
   uint64_t request = 0;
 };

@@ -119,6 +119,11 @@ inline constexpr std::string_view kStorePresent = "present";
 /// A frame of replication is a PUB to this subject. No message of a client crosses a route as a
 /// PUB, and servers that know no frames ignore it.
 inline constexpr std::string_view kFrameSubject = "$FRAME";
+/// In the same way, with a number as the payload: a request to ping all inbound gateways, the
+/// promise to report on that, and the report. See session::Barriers.
+inline constexpr std::string_view kBarrierAsk = "$BARRIER.ASK";
+inline constexpr std::string_view kBarrierBegun = "$BARRIER.BEGUN";
+inline constexpr std::string_view kBarrierDone = "$BARRIER.DONE";
 
 /// The present version of `martlet_checks`. A different kind of sums needs a new number.
 inline constexpr int64_t kMartletChecks = 1;

@@ -33,6 +33,7 @@ void GatewaySession::Export(handover::Writer& out) {
   // What a reload checks and the monitor shows.
   out.Flag(tls_ != nullptr);
   if (tls_ != nullptr) ExportTlsFacts(*tls_, out);
+  awaited_pongs_.Export(out);
 }
 
 GatewaySession::Identity GatewaySession::ImportIdentity(handover::Reader& in) {
@@ -64,6 +65,11 @@ void GatewaySession::Import(handover::Reader& in) {
   input_.Import(fields);
   ImportOutput(fields);
   if (fields.Flag()) set_tls(ImportTlsFacts(fields.Group()));
+  if (fields.more()) {
+    awaited_pongs_.Import(fields);
+  } else if (heartbeat_.awaits_pong()) {  // 0.2.0 sends no other PING
+    awaited_pongs_.OnPingSent();
+  }
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);
   context().timers.Arm(ping_timer_, ToMs(heartbeat_.awaits_pong() ? interval : interval / 2));

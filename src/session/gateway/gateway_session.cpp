@@ -10,6 +10,7 @@
 #include "session/gateway/gateway_announcer.h"
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_interest.h"
+#include "session/system/barriers.h"
 #include "session/system/linked_servers.h"
 #include "subject/cluster_scope.h"
 
@@ -95,6 +96,7 @@ void GatewaySession::Detach() {
   interest_.reset();
   announcer_.reset();
   if (wanted_system_api) host_.Report(gateway::SystemApiWanted{id(), false});
+  awaited_pongs_.Clear([this](uint64_t barrier) { context().barriers->OnPong(barrier, false); });
   input_.unread().Clear();
   ReleaseHeld();
   for (base::Timer* const timer : {&ping_timer_, &full_timer_, &rest_timer_, &unmatched_timer_})
@@ -314,13 +316,20 @@ void GatewaySession::OnPingTimer() {
     SendLine("-ERR 'Stale Connection'\r\n");
     return Close(CloseReason::kStaleConnection);
   }
+  awaited_pongs_.OnPingSent();
   heartbeat_.OnPingSent(context().now_ns);
   if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PING"));
   SendLine("PING\r\n");
   context().timers.Arm(ping_timer_, ToMs(PingInterval(options)));
 }
 
+void GatewaySession::AskPong(uint64_t barrier) {
+  awaited_pongs_.OnPingSent(barrier);
+  SendLine("PING\r\n");
+}
+
 void GatewaySession::OnPong() {
+  awaited_pongs_.OnPong([this](uint64_t barrier) { context().barriers->OnPong(barrier, true); });
   if (heartbeat_.OnPong(context().now_ns)) PublishRoundTrip();
 }
 

@@ -19,6 +19,7 @@
 #include "session/heartbeat.h"
 #include "session/intake.h"
 #include "session/peer.h"
+#include "session/route/awaited_pongs.h"
 #include "session/shard_context.h"
 
 namespace martlet::session {
@@ -67,6 +68,8 @@ class GatewaySession final : public delivery::GatewayRecipient {
   void SetStreamTerms(gateway::StreamTerms terms);
   /// `line` includes its CRLF.
   void SendLine(std::string_view line);
+  /// Sends a PING, and notifies the barriers of its PONG or of the link's end.
+  void AskPong(uint64_t barrier);
 
   ShardContext& context() const { return static_cast<ShardContext&>(core_); }
   uint64_t id() const { return identity_.id; }
@@ -146,6 +149,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   bool connect_came_ = false;
   bool is_registered_ = false;
   Heartbeat heartbeat_;
+  AwaitedPongs awaited_pongs_;
   uint64_t start_ns_;
   uint64_t last_active_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&GatewaySession::OnPingTimer>(this);

@@ -105,8 +105,9 @@ void RouteSession::Execute(const RouteOp& op) {
       host_.OnRouteError(op.argument);  // the mesh logs it
       return Close(CloseReason::kParseError);
     case RouteOpKind::kPub:
-      if (registered_ && op.subject == proto::kFrameSubject) host_.OnRouteFrame(op.payload);
-      return;
+      if (!registered_) return;
+      if (op.subject == proto::kFrameSubject) return host_.OnRouteFrame(op.payload);
+      return context().barriers->OnRouteMessage(*this, op.subject, op.payload);
     default:
       return;  // without effect on a route
   }
@@ -358,6 +359,13 @@ void RouteSession::AskPong(uint64_t barrier) {
 void RouteSession::AskFlushedPong(uint64_t barrier) {
   if (is_martlet_) SendLine("+OK\r\n");
   AskPong(barrier);
+}
+
+[[gnu::cold]] void RouteSession::SendBarrierStep(std::string_view subject, uint64_t barrier) {
+  if (!is_martlet_ || closing()) return;
+  const std::string number = std::to_string(barrier);
+  SendLine("PUB " + std::string(subject) + " " + std::to_string(number.size()) + "\r\n" + number +
+           "\r\n");
 }
 
 void RouteSession::OnPeerKnowsAll() {

@@ -96,6 +96,8 @@ class RouteSession final : public delivery::RouteRecipient {
   void AskPong(uint64_t barrier);
   /// The same, and a Martlet first sends all that any of its shards has published.
   void AskFlushedPong(uint64_t barrier);
+  /// One of proto::kBarrierAsk and its answers. A nats-server gets none.
+  void SendBarrierStep(std::string_view subject, uint64_t barrier);
   /// Called by its RouteInterest: answers the requests that were waiting for this.
   void OnPeerKnowsAll();
 

@@ -1,12 +1,16 @@
 #include "session/system/barriers.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "delivery/delivery.h"
 #include "json/writer.h"
+#include "proto/route_info.h"
 #include "session/client/client_session.h"
+#include "session/gateway/gateway_context.h"
+#include "session/gateway/gateway_session.h"
 #include "session/leaf/leaf_link.h"
 #include "session/route/route_session.h"
 #include "session/shard_context.h"
@@ -20,48 +24,80 @@ void Barriers::Begin(const Message& message, const ClientSession& client) {
                      .trusted = client.HasPublishPermission(message.reply),
                      .shards_missing = 0,
                      .routes = 0};
+  Begin(std::move(request), {.account = message.account});
+}
+
+void Barriers::AwaitClusters(subject::AccountId account, std::function<void()> done) {
+  Begin({.done = std::move(done)}, {.asks_gateways = true, .account = account});
+}
+
+void Barriers::OnRouteMessage(RouteSession& route, std::string_view subject,
+                              std::string_view number) {
+  uint64_t id = 0;
+  if (std::from_chars(number.begin(), number.end(), id).ec != std::errc()) return;
+  if (subject == proto::kBarrierAsk && context_.gateway != nullptr) {
+    route.SendBarrierStep(proto::kBarrierBegun, id);
+    const auto report = [this, id, key = route.key()] {
+      if (const auto found = context_.routes.find(key); found != context_.routes.end())
+        AsRoute(*found->second).SendBarrierStep(proto::kBarrierDone, id);
+    };
+    return Begin({.done = report}, {.asks_routes = false, .asks_gateways = true});
+  }
+  const auto part = parts_.find(id);
+  if (part == parts_.end() || !part->second.asks_gateways) return;
+  if (subject == proto::kBarrierBegun) ++part->second.missing;
+  if (subject == proto::kBarrierDone) OnPong(id, false);
+}
+
+void Barriers::Begin(Request request, BarrierRecord record) {
   if (requests_.size() >= kWaitingMax) return Answer(request, false);
   delivery::Interconnect& interconnect = context_.outbox.interconnect();
-  const subject::ShardSet shards =
-      interconnect.interest_listeners().load(std::memory_order_relaxed) &
-      ~interconnect.stream_shards();
+  subject::ShardSet shards = 0;
+  if (record.asks_routes)
+    shards |= interconnect.interest_listeners().load(std::memory_order_relaxed);
+  if (record.asks_gateways)
+    shards |= context_.gateway->shared.listeners.load(std::memory_order_relaxed);
+  shards &= ~interconnect.stream_shards();
   request.shards_missing = static_cast<uint32_t>(__builtin_popcountll(shards));
   if (request.shards_missing == 0) return Answer(request, true);
-  const uint64_t id = ++last_id_;
-  const subject::AccountId account = request.account;
-  requests_.emplace(id, std::move(request));
-  deadlines_.push_back({id, context_.timers.now() + kPatienceMs});
-  ArmTimer();
+  record.origin = static_cast<uint8_t>(context_.shard);
+  record.request = ++last_id_;
+  requests_.emplace(record.request, std::move(request));
+  AddDeadline(record.request, record.asks_gateways ? kGatewayTimeoutMs : kPatienceMs);
   for (subject::ShardSet left = shards; left != 0; left &= left - 1) {
     const auto shard = static_cast<unsigned>(__builtin_ctzll(left));
-    if (shard == context_.shard) {
-      Ask(shard, id, account);
-    } else {
-      context_.outbox.SendPlain(
-          shard,
-          BarrierRecord{RecordKind::kBarrier, static_cast<uint8_t>(context_.shard), account, id});
-    }
+    shard == context_.shard ? OnRecord(record) : context_.outbox.SendPlain(shard, record);
   }
 }
 
-void Barriers::OnRecord(const BarrierRecord& record) {
-  Ask(record.origin, record.request, record.account);
+void Barriers::AddDeadline(uint64_t id, uint64_t delay_ms) {
+  const uint64_t at_ms = context_.timers.now() + delay_ms;
+  deadlines_.insert(std::ranges::upper_bound(deadlines_, at_ms, {}, &Deadline::at_ms), {id, at_ms});
+  if (deadlines_.front().request == id) timer_.Disarm();
+  ArmTimer();
 }
 
 void Barriers::OnRecord(const BarrierDoneRecord& record) {
   PartDone(context_.shard, record.request, record.routes);
 }
 
-void Barriers::Ask(unsigned origin, uint64_t request, subject::AccountId account) {
+void Barriers::OnRecord(const BarrierRecord& record) {
   const uint64_t id = ++last_id_;
-  Part part = {.origin = origin, .request = request, .missing = 0, .routes = 0};
+  Part part = {record.origin, record.request, 0, 0, record.asks_gateways};
   for (const auto& [key, route] : context_.routes) {
-    if (!route->accounts().has(account) || route->closing()) continue;
+    if (!record.asks_routes || !route->accounts().has(record.account) || route->closing()) continue;
+    if (record.asks_gateways) AsRoute(*route).SendBarrierStep(proto::kBarrierAsk, id);
     AsRoute(*route).AskPong(id);
     ++part.missing;
   }
-  if (part.missing == 0) return PartDone(origin, request, 0);
+  for (const auto& [key, link] : context_.inbound_gateways) {
+    if (!record.asks_gateways || link->closing()) continue;
+    AsGateway(*link).AskPong(id);
+    ++part.missing;
+  }
+  if (part.missing == 0) return PartDone(record.origin, record.request, 0);
   parts_.emplace(id, part);
+  if (record.asks_gateways) AddDeadline(id, kGatewayTimeoutMs);
 }
 
 void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
@@ -117,6 +153,7 @@ void Barriers::PartDone(unsigned origin, uint64_t request, uint32_t routes) {
 }
 
 void Barriers::Answer(const Request& request, bool complete) {
+  if (request.done) return request.done();
   std::string body;
   json::Writer writer(body);
   writer.BeginObject();
@@ -145,6 +182,7 @@ void Barriers::OnTimer() {
   const uint64_t now = context_.timers.now();
   while (!deadlines_.empty() && deadlines_.front().at_ms <= now) {
     const auto found = requests_.find(deadlines_.front().request);
+    parts_.erase(deadlines_.front().request);
     deadlines_.pop_front();
     if (found == requests_.end()) continue;
     const Request late = std::move(found->second);
@@ -162,7 +200,7 @@ void Barriers::Export(handover::Writer& out) const {
     const uint64_t now = context_.timers.now();
     for (const Deadline& deadline : deadlines_) {
       const auto found = requests_.find(deadline.request);
-      if (found == requests_.end()) continue;
+      if (found == requests_.end() || found->second.done) continue;
       const Request& request = found->second;
       const handover::Writer::Group one(out);
       out.Number(deadline.request);
@@ -176,6 +214,7 @@ void Barriers::Export(handover::Writer& out) const {
   }
   const handover::Writer::Group parts(out);
   for (const auto& [id, part] : parts_) {
+    if (part.asks_gateways) continue;
     const handover::Writer::Group one(out);
     out.Number(id);
     out.Number(part.origin);
