@@ -26,7 +26,8 @@ struct Outgoing {
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
   Purpose purpose = Purpose::kResponse;
-  bool is_request = false;  // of a mirror or source to its origin, with the purpose kEvent
+  bool is_request = false;        // of a mirror or source to its origin, with the purpose kEvent
+  bool follows_interest = false;  // a response that must not overtake the subscriptions so far
 };
 
 /// Who has published a message.

@@ -161,7 +161,8 @@ bool StreamHandover::AdvanceToClosed() {
   }
   if (phase_ == Phase::kIdle && !agreement.all_idle()) return false;
   // Again in kIdle, because another shard may have asked for something meanwhile.
-  if (!port_.files_.is_saved() || (engine != nullptr && !engine->handover().is_idle())) {
+  if (!port_.files_.is_saved() || port_.held_responses_ > 0 ||
+      (engine != nullptr && !engine->handover().is_idle())) {
     if (port_.context_.timers.now() >= entered_ms_ + kDrainMs) {
       failure_ =
           "a stream has not finished its work: it may lack a majority of its replicas, or wait for "

@@ -158,7 +158,7 @@ bool StreamPort::Close() {
   if (awaits_mesh_) StopServing();
   if (handover_.is_active()) return false;
   if (engine_ != nullptr) engine_->Close();
-  return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle();
+  return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle() && held_responses_ == 0;
 }
 
 bool StreamPort::takes_input() {
@@ -566,6 +566,10 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
   using delivery::Origin;
   if (is_muted_) return false;
   if (message.purpose == subject::Purpose::kResponse) {
+    if (message.follows_interest && context_.gateway != nullptr) [[unlikely]] {
+      RespondAfterInterest(message);
+      return true;
+    }
     context_.delivery->set_own_origin(Origin::kStreamResponse);
     return PublishOnce(message.account, message.subject, message.reply, message.headers,
                        message.body);
@@ -575,6 +579,19 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
                                                                          : Origin::kStreamDelivery);
   return Service::Publish(message.account, message.subject, message.reply, message.headers,
                           message.body, message.shown_subject);
+}
+
+// Routes and leaf links carry a response behind the interest. Gateways carry them apart.
+void StreamPort::RespondAfterInterest(const jetstream::Outgoing& response) {
+  ++held_responses_;
+  context_.barriers->AwaitClusters(
+      response.account,
+      [this, account = response.account, subject = std::string(response.subject),
+       headers = std::string(response.headers), body = std::string(response.body)] {
+        --held_responses_;
+        Publish({.account = account, .subject = subject, .headers = headers, .body = body});
+        Service::WantWork();
+      });
 }
 
 int64_t StreamPort::Now() { return base::UnixNanoseconds(); }

@@ -181,11 +181,13 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void SetAccount(subject::AccountId id);
   void TellCluster();
   void OnControlTimeout();
+  [[gnu::cold]] void RespondAfterInterest(const jetstream::Outgoing& response);
 
   AccountFinder finder_{context_};
   StreamInterest interest_{context_};
   // Of SubscribeAsClient(), by number.
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
+  size_t held_responses_ = 0;
   RouteFences fences_;
   uint64_t last_fence_ = 0;
   bool fence_is_new_ = false;  // made in this Work()

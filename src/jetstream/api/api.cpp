@@ -104,11 +104,6 @@ std::string_view OperationIn(std::string_view subject) {
   return subject.substr(std::min(at, subject.size() - 5) + 5);
 }
 
-void Answer(Context& context, const Incoming& message, std::string_view body,
-            std::string_view headers = {}) {
-  if (!message.reply.empty()) context.Send(message.account, message.reply, headers, body);
-}
-
 // The first name is always that of a stream. An offline one can only be deleted, and asked for its
 // consumers.
 ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
@@ -134,7 +129,12 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
              json.Member("response", body);
            });
   }
-  Answer(context, message, body, answer.headers());
+  if (message.reply.empty()) return;
+  context.outbox.Send({.account = message.account,
+                       .subject = message.reply,
+                       .headers = answer.headers(),
+                       .body = body,
+                       .follows_interest = answer.confirms_subjects()});
 }
 
 bool ApiRequest::HasObject() const {
@@ -211,6 +211,8 @@ RequestTarget TargetOf(const Incoming& message) {
   const std::string_view rest = subject.substr(name_at);
   const bool creates = endpoint->perform == &CreateStream || endpoint->perform == &RestoreStream;
   target.name = rest.substr(0, rest.find('.'));
+  const std::string_view behind = rest.substr(std::min(target.name.size() + 1, rest.size()));
+  target.consumer = behind.substr(0, behind.find('.'));
   target.is_stream = true;
   target.makes_files = creates && message.body.find("\"memory\"") == std::string_view::npos;
   return target;
@@ -255,7 +257,7 @@ void RefuseRequest(Context& context, const Incoming& message) {
   if (endpoint == nullptr) return;
   ApiAnswer answer(endpoint->type);
   answer.Refuse(NotEnabledForAccount(), endpoint->always);
-  Answer(context, message, answer.Finish());
+  if (!message.reply.empty()) context.Send(message.account, message.reply, {}, answer.Finish());
 }
 
 }  // namespace martlet::jetstream

@@ -55,6 +55,10 @@ class ApiAnswer {
   /// The same for a request that was not looked at. `always` is JSON text behind the error.
   void Refuse(const ApiError& error, std::string_view always);
   bool failed() const { return failed_; }
+  /// Whether its client may now publish on subjects that were not a stream's before.
+  bool confirms_subjects() const {
+    return !failed_ && (type_ == "stream_create" || type_ == "stream_update");
+  }
   json::Writer& json() { return json_; }
   std::string_view Finish();
   /// A whole block, or empty.
@@ -113,6 +117,7 @@ struct RequestTarget {
   Scope scope = Scope::kStream;
   bool repeats = false;  // performing it twice does no harm
   bool steps_down = false;
+  std::string_view consumer = {};  // the token behind the stream's name
 };
 RequestTarget TargetOf(const Incoming& message);
 

@@ -131,7 +131,7 @@ ApiError PassToLeader(Cluster& cluster, const Assignment& stream, note::Request 
   if (ApiError error = CheckAnyOnline(cluster, stream)) return error;
   request.config_version = stream.config_version;
   request.is_first = stream.revision == 0;
-  for (const ServerId server : stream.Servers()) cluster.notes().Send(server, request);
+  cluster.performed().Send(stream, std::move(request));
   return {};
 }
 
@@ -266,7 +266,7 @@ void AnswerPerformed(Stream& stream, note::Request request) {
 
 void RefusePerformed(Cluster& cluster, Context& context, const std::string& error) {
   for (const note::Request& request :
-       cluster.router().TakePerformed({context.account_name, context.name}, UINT64_MAX)) {
+       cluster.performed().Take(context, {context.account_name, context.name}, UINT64_MAX)) {
     Account* const account = context.engine.find_account(context.account_name);
     if (request.is_system || account == nullptr) continue;
     PerformRequest(*account, context, ViewOf(*account, request), {10049, error, 500});

@@ -203,15 +203,24 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
   });
   if (endpoint == std::end(kSystemEndpoints)) return;
   const bool is_for_all = endpoint->perform == &RescueMeta;
-  if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
-  // Without a leader, it cannot tell whether one has answered: if it has just started, or if the
-  // election of a step-down has overtaken the note of the transfer.
-  const bool is_in_doubt = cluster.uptime_ms() < RequestRouter::kKeepMs ||
-                           (endpoint->perform == &StepDownMeta && cluster.keeps_up_with_meta());
-  if (!is_for_all && !cluster.meta().group().is_leader() && is_in_doubt) return;
-  // A late copy of a step-down meets the election that it has caused.
   const uint64_t key = MessageKey(message, kUnmarkedSeed);
+  cluster.receipts().ledger().OnHeard(key, cluster.engine().timers.now());
+  if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
+  // A late copy of a step-down meets the election that it has caused.
   if (!is_for_all && cluster.meta().transfer().WasPerformed(key)) return;
+  const auto send = [&cluster, key, account = message.account](
+                        Strand& turn, const std::string& reply, ApiAnswer& answer) {
+    if (!reply.empty()) turn.Send(account, reply, {}, answer.Finish());
+    cluster.receipts().Send(turn, {}, key);
+  };
+  if (!is_for_all && !cluster.meta().group().is_leader()) {
+    return cluster.router().AwaitMetaLeader(
+        key, [send, endpoint, reply = std::string(message.reply)](Strand& turn) {
+          ApiAnswer refusal(endpoint->type);
+          refusal.Fail(NoCluster());
+          send(turn, reply, refusal);
+        });
+  }
   if (cluster.meta().leads())
     cluster.engine().directory.meta_requests().Add(key, cluster.engine().timers.now());
   ApiAnswer answer(endpoint->type);
@@ -226,8 +235,7 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
                          : is_for_all || cluster.meta().Confirm() ? endpoint->perform(request)
                                                                   : NoCluster();
   error ? answer.Fail(error) : answer.json().Member("success", true);
-  if (!request.reply.empty())
-    Strands::Current().Send(message.account, request.reply, {}, answer.Finish());
+  send(Strands::Current(), request.reply, answer);
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ class ConsumerState {
   /// The same for a whole record, which has no times.
   void Replace(ConsumerRecord record, int64_t now_ns);
   ConsumerRecord Record() const;
+  bool is_durable() const { return !head_.config.durable.empty(); }
   bool is_push() const { return head_.config.is_push(); }
 
  private:

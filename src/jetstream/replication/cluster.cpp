@@ -92,6 +92,7 @@ void Cluster::OnCongested(ServerId server) {
 void Cluster::Work() {
   raft_.ResumeWrite();
   if (!is_started_ || engine_.closes) return;
+  receipts_.Flush();
   notes_.DispatchOwn();
   status_.Work();
   shared_meta_.ShareView();
@@ -126,6 +127,7 @@ void Cluster::OnTick() {
   ArmTick();
   if (engine_.is_loading) return;
   ++ticks_;
+  router_.Tick();
   if (!is_started_) {
     router_.Retry();
     if (ticks_ % kStartTicks == 0 || !std::exchange(has_tried_again_, true)) WantMetaWork();
@@ -200,7 +202,7 @@ void Cluster::Stop() {
 
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
-  if (replicas_.has_transfers() || router_.OwesAnswers()) return false;
+  if (replicas_.has_transfers() || performed_.OwesAnswers()) return false;
   if (!meta_) return !replicas_.leads_any();
   const raft::Group& meta = meta_->group.group();
   // It may be the successor that is being elected. Without it the others would wait for a timeout.

@@ -17,8 +17,10 @@
 #include "jetstream/replication/meta_rescue.h"
 #include "jetstream/replication/new_replicas.h"
 #include "jetstream/replication/note_router.h"
+#include "jetstream/replication/performed_requests.h"
 #include "jetstream/replication/questions.h"
 #include "jetstream/replication/raft_host.h"
+#include "jetstream/replication/receipts.h"
 #include "jetstream/replication/rejoin_check.h"
 #include "jetstream/replication/request_router.h"
 #include "jetstream/replication/server_roster.h"
@@ -75,6 +77,8 @@ class Cluster {
   const DiskWatch& disk() const { return disk_; }
   NoteRouter& notes() { return notes_; }
   RequestRouter& router() { return router_; }
+  PerformedRequests& performed() { return performed_; }
+  Receipts& receipts() { return receipts_; }
   LocalReplicas& replicas() { return replicas_; }
   NewReplicas& new_replicas() { return new_replicas_; }
   RejoinCheck& rejoin() { return rejoin_; }
@@ -151,6 +155,8 @@ class Cluster {
   NewReplicas new_replicas_{*this};
   RejoinCheck rejoin_{*this};
   RequestRouter router_{*this};
+  PerformedRequests performed_{*this};
+  Receipts receipts_{*this};
   LocalReplicas replicas_{*this, engine_};
   SyncQueue syncs_{*this, engine_};
   std::vector<std::unique_ptr<Inlet>> system_inlets_;

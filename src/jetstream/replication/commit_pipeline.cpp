@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
+
 namespace martlet::jetstream {
 
 uint64_t CommitPipeline::due() const {
@@ -22,8 +24,9 @@ bool CommitPipeline::Propose(uint64_t now) {
   if (entry.empty() && outbox_.empty()) return true;
   CommitWindow::Batch batch = {.entry_bytes = entry.size(), .answer_bytes = outbox_.bytes()};
   if (!entry.empty()) {
-    last_index_ = group_.Propose(std::move(entry));
+    const uint64_t before = std::exchange(last_index_, group_.Propose(std::move(entry)));
     if (last_index_ == 0) return false;
+    CHECK(last_index_ > before);
     store_.OnProposed(last_index_, batch.entry_bytes);
   } else if (outbox_.has_responses() && group_.applied().members.voters.size() > 1) {
     batch.read_round = group_.BeginRead();

@@ -50,7 +50,7 @@ void LeaderWatch::Check() {
     told_quorum_lost_ = false;
     campaigns_until_ = 0;
     replica_.damage.OnOtherLeader();
-    if (!replica_.incoming.is_active()) cluster_.router().DropPerformed(replica_.key());
+    if (!replica_.incoming.is_active()) cluster_.performed().Drop(replica_.key());
     return;
   }
   replica_.damage.OnNoOtherLeader(leaderless_since_);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "jetstream/account.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
@@ -45,6 +46,7 @@ void Leadership::TryToBegin() {
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
+  CHECK(!replica_.leads() && pipeline_ == nullptr);
   const uint64_t term = replica_.group().term();
   replica_.receiver.End();
   ReplicaRecord& head = replica_.store().head();
@@ -85,6 +87,7 @@ void Leadership::TryToBegin() {
     strand_.stream->RecallRemovedId(last.text, last.sequence, last.time_ns);
   }
   replica_.incoming.OnLeading();
+  if (replica_.incoming.is_active()) cluster_.router().OnTransferred(replica_.key());
   replica_.fetches.Replay();
   replica_.pulls.OnLeading(replica_.incoming.is_active());
   strand_.engine.handover->Resume(*strand_.stream);
@@ -136,7 +139,8 @@ void Leadership::FollowConfig() {
     if (assignment != nullptr && assignment->created_ns == replica_.store().created_ns())
       DeleteConsumersOfFormerFollowers(cluster_.state(), *assignment, stream, strand_.followers());
   }
-  for (note::Request& request : cluster_.router().TakePerformed(replica_.key(), config_version_)) {
+  for (note::Request& request :
+       cluster_.performed().Take(strand_, replica_.key(), config_version_)) {
     if (replica_.incoming.WasAnswered(request)) continue;
     replica_.outgoing.OnAnswered(request);
     AnswerPerformed(stream, std::move(request));

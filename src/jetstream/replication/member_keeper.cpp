@@ -67,7 +67,7 @@ void MemberKeeper::Follow() {
   } else if (step.kind == MemberStep::Kind::kChange) {
     replica_.group().Propose(step.change, step.member);
   } else if (step.kind == MemberStep::Kind::kHandOver &&
-             !cluster_.router().HasPerformed(replica_.key())) {
+             !cluster_.performed().Has(replica_.key())) {
     // The others have left the answer to the request for this move to their leader.
     replica_.succession.HandOver(0);
   }

@@ -27,6 +27,9 @@ struct Destination {
   unsigned operator()(const note::Fetch& fetch) const { return cluster.ShardOf(fetch.origin); }
   unsigned operator()(const note::Fetched& one) const { return cluster.ShardOf(one.follower); }
   unsigned operator()(const note::Transfer& one) const { return cluster.ShardOf(one.key); }
+  unsigned operator()(const note::Receipt& one) const {
+    return one.key.name.empty() ? 0 : cluster.ShardOf(one.key);
+  }
   template <class OfServer>
   unsigned operator()(const OfServer& /*note*/) const {
     return 0;
@@ -95,6 +98,7 @@ struct Dispatcher {
   void operator()(note::MetaTransfer& transfer) const {
     cluster.meta().transfer().OnNote(std::move(transfer));
   }
+  void operator()(const note::Receipt& receipt) const { cluster.receipts().OnReceipt(receipt); }
 
   // Only if the stream runs here. Senders repeat their notes, also while its disk hangs.
   void PostTo(const StreamKey& key, std::function<void(Strand&)> call) const {

@@ -115,6 +115,7 @@ struct Status {
   std::vector<Store> stores = {};  // as of `meta_revision`; 0.2.0 does not say
   base::MemoryLevel memory_level = base::MemoryLevel::kEnough;
   bool takes_durable_changes = false;  // 0.2.0 does not
+  bool sends_receipts = false;         // and takes them; 0.2.0 does not
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -141,6 +142,7 @@ struct Status {
     field("stores", self.stores);
     field("memory_level", self.memory_level);
     field("takes_durable_changes", self.takes_durable_changes);
+    field("sends_receipts", self.sends_receipts);
   }
 };
 
@@ -211,6 +213,11 @@ struct Request {
   bool is_first = false;        // it has created the stream
   bool is_system = false;       // the answer goes to the system account
   bool may_be_heard = false;    // the receiver may have another copy
+  uint64_t token = 0;           // not 0: it is repeated until a Receipt has this number
+
+  size_t bytes() const {
+    return sizeof *this + subject.size() + reply.size() + headers.size() + body.size();
+  }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -223,6 +230,7 @@ struct Request {
     field("is_first", self.is_first);
     field("is_system", self.is_system);
     field("may_be_heard", self.may_be_heard);
+    field("token", self.token);
   }
 };
 
@@ -467,13 +475,26 @@ struct MetaTransfer {
   }
 };
 
+/// To all, from the server that has answered these requests. See RequestLedger.
+struct Receipt {
+  using IsObject = void;
+  StreamKey key;  // for the shard that decides about them; empty: the first
+  std::vector<uint64_t> requests = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("requests", self.requests);
+  }
+};
+
 }  // namespace note
 
 /// The index of each kind is its first byte, so new ones go to the end.
 using Note =
     std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
                  note::Question, note::Answer, note::CopyRequest, note::Copy, note::MetaCopy,
-                 note::Fetch, note::Fetched, note::Transfer, note::MetaTransfer>;
+                 note::Fetch, note::Fetched, note::Transfer, note::MetaTransfer, note::Receipt>;
 
 std::string WriteNote(const Note& note);
 /// Nothing: it is malformed, or of a kind that this release does not know.

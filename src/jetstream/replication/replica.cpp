@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/strand.h"
@@ -143,7 +144,7 @@ std::string Replica::Unfitness() const {
 void Replica::UpdateEligibility() {
   const bool is_fit = Unfitness().empty();
   group_->SetEligible(is_fit && (!cluster_.hands_over() || leads() || incoming.is_active() ||
-                                 !has_other_voters() || cluster_.router().HasPerformed(key_)));
+                                 !has_other_voters() || cluster_.performed().Has(key_)));
   cluster_.replicas().SetFit(group_->id(), is_fit);
 }
 
@@ -215,6 +216,7 @@ void Replica::ApplyCommitted() {
     if (entry->kind != raft::Entry::Kind::kData || entry->data.empty()) continue;
     // A Stream begins only when all entries of earlier leaders are applied.
     const bool is_own = leads();
+    CHECK(!is_own || entry->term == group_->term());
     if (is_own) leadership.pipeline().OnApplied(*entry);
     changes_messages |= is_own && store_->has_uncommitted();
     const uint64_t config_version = store_->head().config_version;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/shrink.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/cluster.h"
 #include "jetstream/stream/log_settings.h"
 #include "store/log_cut.h"
 #include "store/log_revert.h"
@@ -195,6 +196,8 @@ void ReplicaStore::OnDeletion(std::string_view consumer) {
   const auto found = consumers_.find(consumer);
   if (part_ == Part::kLog || found == consumers_.end()) return;
   if (changed_consumers_) changed_consumers_->emplace_back(consumer);
+  if (found->second.is_durable() && context_.engine.cluster != nullptr)
+    context_.engine.cluster->router().OnDeleted({context_.account_name, context_.name}, consumer);
   consumers_.erase(found);
 }
 

@@ -10,18 +10,21 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
+#include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
 namespace {
 
-constexpr uint64_t kPerformedMs = 10'000;
-
-size_t BytesOf(const note::Request& request) {
-  return sizeof request + request.subject.size() + request.headers.size() + request.body.size();
-}
-
 uint64_t RequestKey(const Account& account, const Incoming& message) {
   return MessageKey(message, base::HashBytes(account.name(), 0));
+}
+
+uint64_t AssetKey(std::string_view account, std::string_view stream, std::string_view consumer) {
+  return base::HashBytes(consumer, base::HashBytes(stream, base::HashBytes(account, 0)));
+}
+
+bool IsForStreamShard(const RequestTarget& target) {
+  return target.is_stream && target.scope != Scope::kChange;
 }
 
 bool IsNew(const Account& account, uint64_t now) {
@@ -40,9 +43,7 @@ Incoming ViewOf(const Account& account, const note::Request& request) {
 }
 
 unsigned RequestRouter::ShardOf(std::string_view account, const RequestTarget& target) const {
-  return target.is_stream && target.scope != Scope::kChange
-             ? cluster_.engine().directory.ShardOf(account, target.name)
-             : 0;
+  return IsForStreamShard(target) ? cluster_.engine().directory.ShardOf(account, target.name) : 0;
 }
 
 unsigned RequestRouter::ShardOf(const note::Request& request) const {
@@ -147,6 +148,9 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
       !IsFirstCopy(account, message, false)) {
     return nullptr;
   }
+  if (!message.reply.empty())
+    cluster_.receipts().ledger().OnHeard(RequestKey(account, message),
+                                         cluster_.engine().timers.now());
   Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_for_meta = IsForMeta(account, target);
@@ -167,19 +171,22 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   if (is_old && !target.repeats) {
     // The next leader must not take it for a request that nobody has performed.
     if (leads_meta) meta_requests.Add(RequestKey(account, message), cluster_.engine().timers.now());
+    Watch(account, target, 0, message);
     return nullptr;
   }
   const Decision decision = Decide(account, target, false);
-  if (decision.action == Action::kPerform) return &StrandOf(account, target, decision);
+  if (decision.action == Action::kPerform && !is_old) return &StrandOf(account, target, decision);
   if (decision.action == Action::kLeave) {
     PassOn(account, target, decision.leader, message);
+    Watch(account, target, decision.leader, message);
     return nullptr;
   }
   const bool is_own =
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
-  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own, 0, is_recent});
-  if (decision.action == Action::kRefuse) cluster_.WantRetry();
+  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own && !is_old, 0,
+        is_recent});
+  if (decision.action != Action::kWait) cluster_.WantRetry();
   return nullptr;
 }
 
@@ -191,7 +198,7 @@ void RequestRouter::Remember(const Account& account, const Incoming& message) {
     recent_.back().stream = target.name;
     has_recent_streams_ = true;
   }
-  recent_bytes_ += BytesOf(recent_.back().request);
+  recent_bytes_ += recent_.back().request.bytes();
   ForgetRecent(now);
 }
 
@@ -199,7 +206,7 @@ void RequestRouter::OnNewStream(const StreamKey& key) {
   if (!std::exchange(has_recent_streams_, false)) return;
   std::erase_if(recent_, [&](const Kept& kept) {
     const bool is_for_it = kept.stream == key.name && kept.request.account == key.account;
-    if (is_for_it) recent_bytes_ -= BytesOf(kept.request);
+    if (is_for_it) recent_bytes_ -= kept.request.bytes();
     has_recent_streams_ |= !is_for_it && !kept.stream.empty();
     return is_for_it;
   });
@@ -208,7 +215,7 @@ void RequestRouter::OnNewStream(const StreamKey& key) {
 void RequestRouter::ForgetRecent(uint64_t up_to) {
   for (; !recent_.empty() && (recent_.front().until <= up_to || recent_bytes_ > kRecentBytesMax);
        recent_.pop_front()) {
-    recent_bytes_ -= BytesOf(recent_.front().request);
+    recent_bytes_ -= recent_.front().request.bytes();
   }
 }
 
@@ -220,7 +227,7 @@ void RequestRouter::FollowMetaTerm() {
   ForgetRecent(now);
   if (term.is_inherited) {
     std::erase_if(kept_, [&](const Kept& kept) {
-      if (kept.is_recent) kept_bytes_ -= BytesOf(kept.request);
+      if (kept.is_recent) kept_bytes_ -= kept.request.bytes();
       return kept.is_recent;
     });
   }
@@ -232,6 +239,8 @@ void RequestRouter::FollowMetaTerm() {
     // The leader of a stream that this server did not know yet may have performed it.
     const bool is_sure = IsForMeta(*account, target) &&
                          (target.scope != Scope::kStream || target.repeats || !account->enabled());
+    if (term.is_inherited && is_sure)
+      cluster_.receipts().ledger().Unwatch(RequestKey(*account, message));
     if (!term.is_inherited) {
       meta_requests.Add(RequestKey(*account, message), now);
     } else if (!meta_requests.TakeInherited(RequestKey(*account, message)) && is_sure) {
@@ -260,13 +269,19 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
         !meta_requests.Add(RequestKey(account, message), context.engine.timers.now()))
       return Remember(account, message);
   }
-  if (!account.enabled()) return RefuseRequest(context, message);
-  if (is_for_stream || target.scope != Scope::kStream)
-    return PerformRequest(account, context, message);
-  if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
-    return PerformRequest(account, context, message, StreamNotFound());
+  if (!account.enabled()) {
+    RefuseRequest(context, message);
+  } else if (is_for_stream || target.scope != Scope::kStream) {
+    PerformRequest(account, context, message);
+  } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
+    // The deletion may have overtaken a request that the stream's leader has answered.
+    if (WasDeleted(account, target.name, {}) && IsAnswered(account, message)) return;
+    PerformRequest(account, context, message, StreamNotFound());
+  } else {
+    if (target.repeats) Keep(account, message);
+    return;
   }
-  if (target.repeats) Keep(account, message);
+  SendReceipt(account, context, message);
 }
 
 void RequestRouter::Keep(const Account& account, const Incoming& message) {
@@ -275,12 +290,12 @@ void RequestRouter::Keep(const Account& account, const Incoming& message) {
 
 void RequestRouter::Keep(Kept kept) {
   if (!subject::MaySend(Purpose::kResponse, kept.request.reply)) kept.request.reply.clear();
-  if (kept_bytes_ + BytesOf(kept.request) > kKeptBytesMax) {
+  if (kept_bytes_ + kept.request.bytes() > kKeptBytesMax) {
     // The meta leader answers its own copy.
     if (!kept.request.may_be_heard) Refuse(std::move(kept.request));
     return;
   }
-  kept_bytes_ += BytesOf(kept.request);
+  kept_bytes_ += kept.request.bytes();
   kept_.push_back(std::move(kept));
 }
 
@@ -298,32 +313,94 @@ void RequestRouter::Refuse(note::Request request) {
       });
 }
 
-void RequestRouter::GiveUpPerformed(const StreamKey& key, note::Request request) {
-  const auto assignment = cluster_.state().Find(key);
-  const Replica* const replica = cluster_.replicas().Find(key);
-  if (assignment == nullptr || replica == nullptr) return;
-  ServerId speaker = raft::ServerOf(replica->group().leader());
-  for (const ServerId id : assignment->Servers()) {
-    if (speaker == 0 && cluster_.servers().IsOnline(id)) speaker = id;
-  }
-  if (speaker == cluster_.self()) Refuse(std::move(request));
+void RequestRouter::SendReceipt(const Account& account, Context& turn, const Incoming& message) {
+  if (message.reply.empty()) return;
+  const RequestTarget target = TargetOf(message);
+  cluster_.receipts().Send(
+      turn,
+      IsForStreamShard(target) ? StreamKey{account.name(), std::string(target.name)} : StreamKey(),
+      RequestKey(account, message));
 }
 
-void RequestRouter::RetryPerformed() {
-  const uint64_t now = cluster_.engine().timers.now();
-  for (auto& [key, waiting] : performed_) {
-    auto kept = waiting.begin();
-    for (; kept != waiting.end() && kept->until <= now; ++kept) {
-      performed_bytes_ -= BytesOf(kept->request);
-      GiveUpPerformed(key, std::move(kept->request));
-    }
-    for (kept = waiting.erase(waiting.begin(), kept); kept != waiting.end(); ++kept) {
-      if (kept->interest_until == 0 || AwaitsReplyInterest(*kept)) continue;
-      kept->interest_until = 0;
-      if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
-    }
+bool RequestRouter::IsAnswered(const Account& account, const Incoming& message) const {
+  return cluster_.receipts().ledger().IsAnswered(RequestKey(account, message));
+}
+
+void RequestRouter::Watch(const Account& account, const RequestTarget& target, ServerId leader,
+                          const Incoming& message) {
+  if (message.reply.empty() || !cluster_.receipts().are_complete()) return;
+  if (leader == 0) {
+    const auto stream = cluster_.state().Find({account.name(), std::string(target.name)});
+    if (stream != nullptr && stream->peers.size() == 1) leader = stream->peers.front().server();
   }
-  std::erase_if(performed_, [](const auto& one) { return one.second.empty(); });
+  cluster_.receipts().ledger().Watch(RequestKey(account, message),
+                                     {CopyOf(account, message), leader},
+                                     cluster_.engine().timers.now());
+}
+
+// A leader that is only silent may yet answer, unless it has been replaced.
+bool RequestRouter::IsOrphan(const note::Request& request, ServerId leader) const {
+  const Account* const account = cluster_.engine().find_account(request.account);
+  if (account == nullptr) return false;
+  const Action action = Decide(*account, TargetOf(ViewOf(*account, request)), false).action;
+  return action == Action::kPerform ||
+         (action != Action::kLeave && leader != 0 && leader != cluster_.self() &&
+          !cluster_.servers().IsReachable(leader));
+}
+
+void RequestRouter::OnTransferred(const StreamKey& key) {
+  cluster_.receipts().ledger().Unwatch([&](const RequestLedger::Watched& one) {
+    const RequestTarget target = TargetOf({.subject = one.request.subject});
+    return target.scope == Scope::kStream && target.name == key.name &&
+           one.request.account == key.account;
+  });
+}
+
+void RequestRouter::OnDeleted(const StreamKey& key, std::string_view consumer) {
+  deleted_.Touch(AssetKey(key.account, key.name, consumer), cluster_.engine().timers.now());
+}
+
+bool RequestRouter::WasDeleted(const Account& account, std::string_view stream,
+                               std::string_view consumer) const {
+  return deleted_.Find(AssetKey(account.name(), stream, consumer)) != nullptr;
+}
+
+bool RequestRouter::MayRevive(const Account& account, const Context& turn,
+                              const Incoming& message) const {
+  const RequestTarget target = TargetOf(message);
+  if (target.type == "stream_create") {
+    return WasDeleted(account, target.name, {}) &&
+           cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
+  }
+  return target.type == "consumer_create" && !target.consumer.empty() && turn.stream != nullptr &&
+         WasDeleted(account, target.name, target.consumer) &&
+         turn.stream->consumers().Find(std::string(target.consumer)) == nullptr;
+}
+
+void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse) {
+  constexpr size_t kWaitsMax = 1024;
+  if (system_waits_.size() >= kWaitsMax) return refuse(Strands::Current());
+  system_waits_.push_back({key, cluster_.engine().timers.now() + kKeepMs, std::move(refuse)});
+}
+
+void RequestRouter::Tick() {
+  const uint64_t now = cluster_.engine().timers.now();
+  RequestLedger& ledger = cluster_.receipts().ledger();
+  deleted_.Expire(now);
+  const auto is_orphan = [this](const RequestLedger::Watched& one) {
+    return IsOrphan(one.request, one.leader);
+  };
+  for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan))
+    Keep({std::move(request), now + kKeepMs});
+  std::erase_if(system_waits_, [&](SystemWait& wait) {
+    const MetaView meta = cluster_.shared_meta().view();
+    if (ledger.IsAnswered(wait.key) || cluster_.meta().transfer().WasPerformed(wait.key) ||
+        (meta.leader != 0 && meta.leader != cluster_.self()))
+      return true;
+    if (!meta.leads && now < wait.until) return false;
+    cluster_.engine().strands->Of({}, kMetaStrand).Post(std::move(wait.refuse));
+    return true;
+  });
 }
 
 void RequestRouter::Retry() {
@@ -331,10 +408,10 @@ void RequestRouter::Retry() {
   ForgetRecent(now);
   if (cluster_.shared_meta().view().leads) FollowMetaTerm();
   for (Kept& kept : std::exchange(kept_, {})) {
-    kept_bytes_ -= BytesOf(kept.request);
+    kept_bytes_ -= kept.request.bytes();
     if (!Dispatch(kept)) Keep(std::move(kept));
   }
-  RetryPerformed();
+  cluster_.performed().Retry();
   if (heard_.empty() || now < heard_swept_at_ + kKeepMs) return;
   heard_swept_at_ = now;
   std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
@@ -342,10 +419,9 @@ void RequestRouter::Retry() {
 
 // A note travels on another connection than the client's subscription to the reply, and can
 // overtake it. The response would then find nobody.
-bool RequestRouter::AwaitsReplyInterest(const Kept& kept) const {
+bool RequestRouter::AwaitsReplyInterest(const note::Request& request, uint64_t until) const {
   EngineContext& engine = cluster_.engine();
-  const note::Request& request = kept.request;
-  if (engine.timers.now() >= kept.interest_until || request.reply.empty()) return false;
+  if (engine.timers.now() >= until || request.reply.empty()) return false;
   const Account* const account = engine.find_account(request.account);
   if (account == nullptr || (request.may_be_heard && !IsNew(*account, engine.timers.now())))
     return false;
@@ -355,12 +431,14 @@ bool RequestRouter::AwaitsReplyInterest(const Kept& kept) const {
 }
 
 bool RequestRouter::Dispatch(Kept& kept) {
-  if (AwaitsReplyInterest(kept)) return false;
+  if (AwaitsReplyInterest(kept.request, kept.interest_until)) return false;
   Account* const account = cluster_.engine().find_account(kept.request.account);
   if (account == nullptr || !account->is_known())
     return cluster_.engine().timers.now() >= kept.until;
   if (std::exchange(kept.request.may_be_heard, false)) {
     if (!IsFirstCopy(*account, ViewOf(*account, kept.request), true)) return true;
+    cluster_.receipts().ledger().OnHeard(RequestKey(*account, ViewOf(*account, kept.request)),
+                                         cluster_.engine().timers.now());
     kept.is_own = true;
   }
   const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
@@ -377,17 +455,27 @@ bool RequestRouter::Dispatch(Kept& kept) {
   if (decision.action == Action::kWait) return false;
   if (decision.action == Action::kLeave &&
       (!kept.is_own || (target.repeats && decision.leader != 0))) {
+    if (!kept.is_own) Watch(*account, target, decision.leader, ViewOf(*account, kept.request));
     kept.is_own ? cluster_.notes().Send(decision.leader, std::move(kept.request))
                 : PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
   // A leader that this server did not know of may have performed it.
-  const bool performs = decision.action == Action::kPerform && (kept.is_own || target.repeats);
+  const bool finds_no_stream = target.scope == Scope::kStream &&
+                               decision.strand == kAccountStrand &&
+                               WasDeleted(*account, target.name, {});
+  const bool performs =
+      decision.action == Action::kPerform && (kept.is_own || target.repeats || finds_no_stream);
   if (!performs) decision.strand = kAccountStrand;
   StrandOf(*account, target, decision)
-      .Post([this, account, performs, request = std::move(kept.request)](Strand& turn) {
+      .Post([this, account, performs, is_own = kept.is_own,
+             request = std::move(kept.request)](Strand& turn) {
         const Incoming message = ViewOf(*account, request);
-        performs ? Perform(*account, turn, message) : AnswerWithoutLeader(*account, turn, message);
+        if (!is_own && IsAnswered(*account, message)) return;
+        if (performs && (is_own || !MayRevive(*account, turn, message)))
+          return Perform(*account, turn, message);
+        AnswerWithoutLeader(*account, turn, message);
+        SendReceipt(*account, turn, message);
       });
   return true;
 }
@@ -400,84 +488,9 @@ void RequestRouter::OnRequest(note::Request request) {
       !cluster_.engine().host.WantAccount(request.account, false))
     return;
   if (!subject::MaySend(Purpose::kResponse, request.reply)) request.reply.clear();
-  if (request.config_version == 0) {
-    Keep({std::move(request), now + kKeepMs, false, now + kReplyInterestMs});
-    return Retry();
-  }
-  const StreamKey key = {
-      request.account,
-      std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
-  const auto is_same = [&](const Kept& kept) {
-    return kept.request.reply == request.reply &&
-           kept.request.config_version == request.config_version;
-  };
-  // From RepeatPerformed(). A client's own repeats each get an answer.
-  if (std::exchange(request.may_be_heard, false) && HasPerformed(key) &&
-      std::ranges::any_of(performed_[key], is_same))
-    return;
-  if (performed_bytes_ + BytesOf(request) > kKeptBytesMax)
-    return GiveUpPerformed(key, std::move(request));
-  performed_bytes_ += BytesOf(request);
-  performed_[key].push_back(
-      {std::move(request), now + kPerformedMs, false, now + kReplyInterestMs});
-  if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
-}
-
-std::vector<note::Request> RequestRouter::TakePerformed(const StreamKey& key,
-                                                        uint64_t config_version) {
-  std::vector<note::Request> requests;
-  const auto found = performed_.empty() ? performed_.end() : performed_.find(key);
-  if (found == performed_.end()) return requests;
-  std::erase_if(found->second, [&](Kept& kept) {
-    if (kept.request.config_version > config_version || AwaitsReplyInterest(kept)) return false;
-    performed_bytes_ -= BytesOf(kept.request);
-    requests.push_back(std::move(kept.request));
-    return true;
-  });
-  if (found->second.empty()) performed_.erase(found);
-  return requests;
-}
-
-// An older one lacks a majority. Without an assignment the stream was deleted, unless the note has
-// only overtaken its entry.
-bool RequestRouter::OwesAnswers() const {
-  return std::ranges::any_of(performed_, [&](const auto& one) {
-    return AgeOfPerformed(one.second.back()) <
-           (cluster_.state().Find(one.first) != nullptr ? kKeepMs : cluster_.TickMs());
-  });
-}
-
-uint64_t RequestRouter::AgeOfPerformed(const Kept& kept) const {
-  return cluster_.engine().timers.now() + kPerformedMs - kept.until;
-}
-
-void RequestRouter::RepeatPerformed(ServerId to) {
-  const uint64_t uptime_ms = cluster_.servers().StatusOf(to)->uptime_ms;
-  for (const auto& [key, waiting] : performed_) {
-    const auto assignment = cluster_.state().Find(key);
-    if (assignment == nullptr || assignment->On(to) == nullptr) continue;
-    const Replica* const replica = cluster_.replicas().Find(key);
-    if (replica != nullptr && replica->group().leader() != 0) continue;
-    const std::vector<ServerId> servers = assignment->Servers();
-    // Only one member, since a later copy could come after the answer.
-    const auto sender = std::ranges::find_if(
-        servers, [&](ServerId id) { return id != to && cluster_.servers().IsOnline(id); });
-    if (sender == servers.end() || *sender != cluster_.self()) continue;
-    for (const Kept& kept : waiting) {
-      // An uptime includes the tick that has just begun.
-      if (AgeOfPerformed(kept) + cluster_.TickMs() < uptime_ms || kept.request.reply.empty())
-        continue;
-      note::Request copy = kept.request;
-      copy.may_be_heard = true;
-      cluster_.notes().Send(to, std::move(copy));
-    }
-  }
-}
-
-void RequestRouter::DropPerformed(const StreamKey& key) {
-  const auto dropped = performed_.extract(key);
-  if (!dropped) return;
-  for (const Kept& kept : dropped.mapped()) performed_bytes_ -= BytesOf(kept.request);
+  if (request.config_version != 0) return cluster_.performed().OnRequest(std::move(request));
+  Keep({std::move(request), now + kKeepMs, false, now + kReplyInterestMs});
+  Retry();
 }
 
 }  // namespace martlet::jetstream

@@ -4,12 +4,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <vector>
 
 #include "jetstream/api/api.h"
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/replication/notes.h"
+#include "jetstream/replication/recent_keys.h"
 
 namespace martlet::jetstream {
 
@@ -24,13 +26,15 @@ class Strand;
 /// account's requests to the meta leader, which takes whichever copy comes first while the account
 /// is new to it.
 ///
-/// Requests for the meta leader are remembered for its successor: see MetaRequests.
+/// Requests for the meta leader are remembered for its successor: see MetaRequests. After a failure
+/// the successor answers those without a receipt (RequestLedger). They are in doubt, so it performs
+/// them only if a second time does no harm, and else says that JetStream was unavailable.
 ///
 /// All stream shards hear each request too, and one decides: see ShardOf().
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
-/// Bound:     kKeptBytesMax of requests wait for a leader, and as many for their answer; more get
+/// Bound:     kKeptBytesMax of requests wait for a leader; more get
 ///            an error. kHeardMax hashes and kRecentBytesMax of requests are remembered.
 class RequestRouter {
  public:
@@ -40,6 +44,8 @@ class RequestRouter {
   static constexpr uint64_t kNewAccountMs = 5000;
   static constexpr size_t kHeardMax = 65536;
   static constexpr size_t kRecentBytesMax = size_t{4} << 20;
+  /// A route that stalls for longer is closed as stale, with all that it holds.
+  static constexpr uint64_t kDeletedMs = 120'000;
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
@@ -55,18 +61,22 @@ class RequestRouter {
   /// A leader may have changed, or time has passed. Not during a delivery, since it matches
   /// subjects.
   void Retry();
+  /// Takes over the requests that a lost leader has left unanswered.
+  void Tick();
   size_t kept() const { return kept_.size(); }
 
   void OnRequest(note::Request request);
-  /// The creations and updates that the meta group has performed, and that the leader of the stream
-  /// answers when it has reached that version.
-  std::vector<note::Request> TakePerformed(const StreamKey& key, uint64_t config_version);
-  bool HasPerformed(const StreamKey& key) const { return performed_.contains(key); }
-  /// Whether this server may have to answer any of them.
-  bool OwesAnswers() const;
-  void DropPerformed(const StreamKey& key);
-  /// For a member that has started or was upgraded, and may be elected without having them.
-  void RepeatPerformed(ServerId to);
+  /// For a request of the system account that has met no leader. Unless another server answers it,
+  /// the next meta leader calls `refuse`, or this server if there is none in time.
+  void AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse);
+  /// Says that JetStream is unavailable.
+  void Refuse(note::Request request);
+  /// For one that has come in a note, up to that time.
+  bool AwaitsReplyInterest(const note::Request& request, uint64_t until) const;
+  /// Of a stream, or of one of its durable consumers.
+  void OnDeleted(const StreamKey& key, std::string_view consumer);
+  /// This server leads by a transfer, which has settled all requests for the stream.
+  void OnTransferred(const StreamKey& key);
   /// This server has learned of a stream, whose leader has had the recent requests for it.
   void OnNewStream(const StreamKey& key);
 
@@ -84,6 +94,11 @@ class RequestRouter {
     uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
     bool is_recent = false;       // `recent_` has it too
     std::string stream = {};      // in `recent_`: its leader answers, if it exists
+  };
+  struct SystemWait {
+    uint64_t key = 0;
+    uint64_t until = 0;
+    std::function<void(Strand&)> refuse;
   };
   struct Heard {
     uint64_t until = 0;
@@ -107,20 +122,22 @@ class RequestRouter {
   /// left.
   void FollowMetaTerm();
   void ForgetRecent(uint64_t up_to);
-  void Refuse(note::Request request);
-  /// All replicas have a performed request, and one of them says that it stays unanswered.
-  void GiveUpPerformed(const StreamKey& key, note::Request request);
-  void RetryPerformed();
-  uint64_t AgeOfPerformed(const Kept& kept) const;
-  bool AwaitsReplyInterest(const Kept& kept) const;
+  void Watch(const Account& account, const RequestTarget& target, ServerId leader,
+             const Incoming& message);
+  bool IsOrphan(const note::Request& request, ServerId leader) const;
+  bool WasDeleted(const Account& account, std::string_view stream, std::string_view consumer) const;
+  /// Whether it may be the late copy of a creation that has since been undone.
+  bool MayRevive(const Account& account, const Context& turn, const Incoming& message) const;
+  void SendReceipt(const Account& account, Context& turn, const Incoming& message);
+  bool IsAnswered(const Account& account, const Incoming& message) const;
   /// False: it waits on.
   bool Dispatch(Kept& kept);
 
   Cluster& cluster_;
   std::deque<Kept> kept_;
   size_t kept_bytes_ = 0;
-  std::map<StreamKey, std::vector<Kept>> performed_;
-  size_t performed_bytes_ = 0;
+  std::vector<SystemWait> system_waits_;
+  RecentKeys deleted_{kDeletedMs};
   std::deque<Kept> recent_;  // for the meta leader, and not performed here
   size_t recent_bytes_ = 0;
   bool has_recent_streams_ = false;  // or a wave of creations would search itself

@@ -122,8 +122,6 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   const auto [place, is_new] = statuses_.try_emplace(from);
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
-  if (from != cluster_.self() && (is_new || now.uptime_ms < before.uptime_ms))
-    cluster_.router().RepeatPerformed(from);
   short_of_memory_.erase(from);
   if (from != cluster_.self() && now.memory_level >= base::MemoryLevel::kShort)
     short_of_memory_.insert(from);

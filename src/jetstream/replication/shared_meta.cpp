@@ -72,7 +72,10 @@ void SharedMeta::Follow(const MetaDelta& delta) {
     cluster_.servers().UpdateNode();
     cluster_.rejoin().Update();
   }
-  for (const StreamKey& key : delta.removed_streams) cluster_.syncs().OnAssignmentChanged(key);
+  for (const StreamKey& key : delta.removed_streams) {
+    cluster_.router().OnDeleted(key, {});
+    cluster_.syncs().OnAssignmentChanged(key);
+  }
   for (const auto& stream : delta.streams) cluster_.syncs().OnAssignmentChanged(stream->key);
 }
 

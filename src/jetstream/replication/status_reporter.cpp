@@ -87,7 +87,8 @@ void StatusReporter::SendStatus() {
       .stream_shards = engine_.directory.shards(),
       .takes_transfers = true,
       .memory_level = engine_.host.Memory().level(),
-      .takes_durable_changes = true};
+      .takes_durable_changes = true,
+      .sends_receipts = true};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});

@@ -1,0 +1,144 @@
+#include "jetstream/replication/performed_requests.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+
+namespace martlet::jetstream {
+
+bool PerformedRequests::TakesRepeats(const Assignment& stream) const {
+  return std::ranges::all_of(stream.Servers(), [&](ServerId server) {
+    const note::Status* const status = cluster_.servers().StatusOf(server);
+    return status == nullptr ? !cluster_.servers().IsReachable(server) : status->sends_receipts;
+  });
+}
+
+void PerformedRequests::Send(const Assignment& stream, note::Request request) {
+  EngineContext& engine = cluster_.engine();
+  // A server that hands over would not be there to repeat it.
+  if (!cluster_.hands_over() && TakesRepeats(stream) &&
+      sent_bytes_ + request.bytes() <= kBytesMax) {
+    const uint64_t now = engine.timers.now();
+    request.token = engine.random.Next();
+    sent_bytes_ += request.bytes();
+    sent_.push_back({stream.key, request, now + kRepeatMs, now + RequestLedger::kWatchedMs});
+  }
+  for (const ServerId server : stream.Servers()) cluster_.notes().Send(server, request);
+}
+
+void PerformedRequests::Repeat() {
+  const uint64_t now = cluster_.engine().timers.now();
+  while (!sent_.empty() && sent_.front().due <= now) {
+    Sent sent = std::move(sent_.front());
+    sent_.pop_front();
+    const auto stream = cluster_.state().Find(sent.key);
+    if (now >= sent.until || IsAnswered(sent.request) || stream == nullptr ||
+        !TakesRepeats(*stream)) {
+      sent_bytes_ -= sent.request.bytes();
+      continue;
+    }
+    for (const ServerId server : stream->Servers()) cluster_.notes().Send(server, sent.request);
+    sent.due = now + kRepeatMs;
+    sent_.push_back(std::move(sent));
+  }
+}
+
+bool PerformedRequests::IsAnswered(const note::Request& request) const {
+  return request.token != 0 && cluster_.receipts().ledger().IsAnswered(request.token);
+}
+
+void PerformedRequests::OnRequest(note::Request request) {
+  const StreamKey key = {
+      request.account,
+      std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
+  if (IsAnswered(request)) return cluster_.receipts().Send({}, request.token);
+  const auto is_same = [&](const Waiting& one) { return one.request.token == request.token; };
+  // An engine that an upgrade is about to close could answer, and then lose its receipt.
+  if (request.token != 0 &&
+      (cluster_.engine().is_held || (Has(key) && std::ranges::any_of(waiting_[key], is_same))))
+    return;
+  if (waiting_bytes_ + request.bytes() > kBytesMax) return GiveUp(key, std::move(request));
+  waiting_bytes_ += request.bytes();
+  waiting_[key].push_back({std::move(request), cluster_.engine().timers.now()});
+  if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
+}
+
+bool PerformedRequests::AwaitsReplyInterest(const Waiting& waiting) const {
+  return waiting.awaits_interest &&
+         cluster_.router().AwaitsReplyInterest(waiting.request,
+                                               waiting.since + RequestRouter::kReplyInterestMs);
+}
+
+std::vector<note::Request> PerformedRequests::Take(Context& turn, const StreamKey& key,
+                                                   uint64_t config_version) {
+  std::vector<note::Request> requests;
+  const auto found = waiting_.empty() ? waiting_.end() : waiting_.find(key);
+  if (found == waiting_.end()) return requests;
+  std::erase_if(found->second, [&](Waiting& one) {
+    if (one.request.config_version > config_version || AwaitsReplyInterest(one)) return false;
+    waiting_bytes_ -= one.request.bytes();
+    if (IsAnswered(one.request)) return true;
+    if (one.request.token != 0) {
+      cluster_.receipts().Send(turn, key, one.request.token);  // for the other replicas
+      cluster_.receipts().Send(turn, {}, one.request.token);   // for the meta leader
+    }
+    requests.push_back(std::move(one.request));
+    return true;
+  });
+  if (found->second.empty()) waiting_.erase(found);
+  CHECK(waiting_.empty() == (waiting_bytes_ == 0));
+  return requests;
+}
+
+// An older one lacks a majority. Without an assignment the stream was deleted, unless the note has
+// only overtaken its entry.
+bool PerformedRequests::OwesAnswers() const {
+  return std::ranges::any_of(waiting_, [&](const auto& one) {
+    return cluster_.engine().timers.now() - one.second.back().since <
+           (cluster_.state().Find(one.first) != nullptr ? RequestRouter::kKeepMs
+                                                        : cluster_.TickMs());
+  });
+}
+
+void PerformedRequests::Drop(const StreamKey& key) {
+  const auto dropped = waiting_.extract(key);
+  if (!dropped) return;
+  for (const Waiting& one : dropped.mapped()) waiting_bytes_ -= one.request.bytes();
+}
+
+void PerformedRequests::GiveUp(const StreamKey& key, note::Request request) {
+  const auto assignment = cluster_.state().Find(key);
+  const Replica* const replica = cluster_.replicas().Find(key);
+  if (assignment == nullptr || replica == nullptr || IsAnswered(request)) return;
+  ServerId speaker = raft::ServerOf(replica->group().leader());
+  for (const ServerId id : assignment->Servers()) {
+    if (speaker == 0 && cluster_.servers().IsOnline(id)) speaker = id;
+  }
+  if (speaker != cluster_.self()) return;
+  if (request.token != 0)
+    cluster_.receipts().ledger().OnAnswered(request.token, cluster_.engine().timers.now());
+  cluster_.router().Refuse(std::move(request));
+}
+
+void PerformedRequests::Retry() {
+  const uint64_t now = cluster_.engine().timers.now();
+  Repeat();
+  for (auto& [key, all] : waiting_) {
+    auto one = all.begin();
+    for (; one != all.end() && one->since + kTimeoutMs <= now; ++one) {
+      waiting_bytes_ -= one->request.bytes();
+      GiveUp(key, std::move(one->request));
+    }
+    for (one = all.erase(all.begin(), one); one != all.end(); ++one) {
+      if (!one->awaits_interest || AwaitsReplyInterest(*one)) continue;
+      one->awaits_interest = false;
+      if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
+    }
+  }
+  std::erase_if(waiting_, [](const auto& one) { return one.second.empty(); });
+}
+
+}  // namespace martlet::jetstream

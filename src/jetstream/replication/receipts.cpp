@@ -1,0 +1,55 @@
+#include "jetstream/replication/receipts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "jetstream/context.h"
+#include "jetstream/replication/cluster.h"
+
+namespace martlet::jetstream {
+
+// The servers are still exchanging their statuses, and after an upgrade in place this one hears the
+// requests of the pause without their receipts.
+bool Receipts::is_starting() const {
+  return cluster_.engine().is_held || cluster_.uptime_ms() < RequestRouter::kKeepMs;
+}
+
+bool Receipts::are_complete() const {
+  return !is_starting() && std::ranges::all_of(cluster_.servers().statuses(), [](const auto& one) {
+    return one.second.sends_receipts;
+  });
+}
+
+void Receipts::Send(Context& turn, StreamKey key, uint64_t request) {
+  ledger_.OnAnswered(request, cluster_.engine().timers.now());
+  turn.outbox.Defer([this, key = std::move(key), request] { Send(key, request); });
+}
+
+void Receipts::Send(const StreamKey& key, uint64_t request) {
+  if (!cluster_.is_started()) return;
+  unsent_[key].push_back(request);
+  cluster_.engine().host.WantWork();
+}
+
+void Receipts::OnReceipt(const note::Receipt& receipt) {
+  for (const uint64_t request : receipt.requests)
+    ledger_.OnAnswered(request, cluster_.engine().timers.now());
+}
+
+void Receipts::Flush() {
+  if (unsent_.empty()) return;
+  std::vector<ServerId> takers;
+  for (const ServerId server : cluster_.servers().Reachable()) {
+    const note::Status* const status = cluster_.servers().StatusOf(server);
+    if (status == nullptr && is_starting()) return;
+    if (status != nullptr && status->sends_receipts) takers.push_back(server);
+  }
+  for (auto& [key, requests] : std::exchange(unsent_, {})) {
+    const note::Receipt receipt = {key, std::move(requests)};
+    for (const ServerId server : takers) cluster_.notes().Send(server, receipt);
+    if (key.name.empty() && !cluster_.team().is_first())
+      cluster_.notes().Send(cluster_.self(), receipt);
+  }
+}
+
+}  // namespace martlet::jetstream

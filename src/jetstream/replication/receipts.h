@@ -1,0 +1,41 @@
+// Keeps the RequestLedger of a stream shard in step with those of the other servers.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "jetstream/replication/request_ledger.h"
+
+namespace martlet::jetstream {
+
+class Cluster;
+struct Context;
+
+/// Ownership: its cluster's.
+/// Thread:    that of the engine.
+class Receipts {
+ public:
+  explicit Receipts(Cluster& cluster) : cluster_(cluster) {}
+
+  RequestLedger& ledger() { return ledger_; }
+  /// Whether this server can expect one for each request that another answers.
+  bool are_complete() const;
+
+  /// `turn` has answered. The receipt leaves when the answer does; see note::Receipt for `key`.
+  void Send(Context& turn, StreamKey key, uint64_t request);
+  /// At once, for one that this shard's ledger has already.
+  void Send(const StreamKey& key, uint64_t request);
+  void OnReceipt(const note::Receipt& receipt);
+  /// One note for each key.
+  void Flush();
+
+ private:
+  bool is_starting() const;
+
+  Cluster& cluster_;
+  RequestLedger ledger_;
+  std::map<StreamKey, std::vector<uint64_t>> unsent_;
+};
+
+}  // namespace martlet::jetstream

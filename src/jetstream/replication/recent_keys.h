@@ -1,0 +1,58 @@
+// A table that forgets. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <utility>
+
+#include <absl/container/flat_hash_map.h>
+
+namespace martlet::jetstream {
+
+/// Keeps a number for each key, for some time after its last Touch().
+///
+/// Bound: the last kTouchesMax calls of that.
+class RecentKeys {
+ public:
+  static constexpr size_t kTouchesMax = 65536;
+
+  explicit RecentKeys(uint64_t kept_ms) : kept_ms_(kept_ms) {}
+
+  /// The number of a new key is 0.
+  int32_t& Touch(uint64_t key, uint64_t now) {
+    if (touches_.size() >= kTouchesMax) ForgetOldest();
+    touches_.emplace_back(now + kept_ms_, key);
+    Entry& entry = entries_[key];
+    ++entry.touches;
+    return entry.number;
+  }
+  /// Null: it is unknown.
+  const int32_t* Find(uint64_t key) const {
+    const auto found = entries_.find(key);
+    return found == entries_.end() ? nullptr : &found->second.number;
+  }
+  void Expire(uint64_t now) {
+    if (touches_.empty()) return;
+    while (!touches_.empty() && touches_.front().first <= now) ForgetOldest();
+    if (entries_.size() < entries_.capacity() / 8) entries_.rehash(0);
+  }
+
+ private:
+  struct Entry {
+    int32_t number = 0;
+    uint32_t touches = 0;
+  };
+
+  void ForgetOldest() {
+    const auto found = entries_.find(touches_.front().second);
+    if (--found->second.touches == 0) entries_.erase(found);
+    touches_.pop_front();
+  }
+
+  const uint64_t kept_ms_;
+  absl::flat_hash_map<uint64_t, Entry> entries_;
+  std::deque<std::pair<uint64_t, uint64_t>> touches_;  // their ends and keys
+};
+
+}  // namespace martlet::jetstream

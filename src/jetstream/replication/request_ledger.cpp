@@ -1,0 +1,63 @@
+#include "jetstream/replication/request_ledger.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+
+namespace martlet::jetstream {
+
+void RequestLedger::OnHeard(uint64_t key, uint64_t now) { ++open_.Touch(key, now); }
+
+// Several servers may refuse one request, which must not count for a later, equal one.
+void RequestLedger::OnAnswered(uint64_t key, uint64_t now) {
+  if (!IsAnswered(key) && --open_.Touch(key, now) <= 0) Unwatch(key);
+}
+
+bool RequestLedger::IsAnswered(uint64_t key) const {
+  const int32_t* const open = open_.Find(key);
+  return open != nullptr && *open <= 0;
+}
+
+void RequestLedger::Watch(uint64_t key, Watched watched, uint64_t now) {
+  Unwatch(key);
+  if (open_.Find(key) == nullptr || IsAnswered(key) ||
+      watched_bytes_ + watched.request.bytes() > kWatchedBytesMax)
+    return;
+  watched_bytes_ += watched.request.bytes();
+  watched_.emplace(key, Entry{std::move(watched), ++watches_, now + kWatchedMs});
+}
+
+void RequestLedger::Unwatch(uint64_t key) {
+  if (const auto gone = watched_.extract(key))
+    watched_bytes_ -= gone.mapped().watched.request.bytes();
+  CHECK(watched_.empty() == (watched_bytes_ == 0));
+}
+
+void RequestLedger::Unwatch(absl::FunctionRef<bool(const Watched&)> selects) {
+  for (auto next = watched_.begin(); next != watched_.end();) {
+    if (const auto& [key, entry] = *next++; selects(entry.watched)) Unwatch(key);
+  }
+}
+
+std::vector<note::Request> RequestLedger::TakeOrphans(
+    uint64_t now, uint64_t grace_ms, absl::FunctionRef<bool(const Watched&)> is_orphan) {
+  open_.Expire(now);
+  std::map<uint64_t, note::Request> by_number;
+  for (auto next = watched_.begin(); next != watched_.end();) {
+    auto& [key, entry] = *next++;
+    if (now < entry.until) {
+      entry.orphan_since =
+          is_orphan(entry.watched) ? std::min(entry.orphan_since, now) : UINT64_MAX;
+      if (now < entry.orphan_since || now - entry.orphan_since < grace_ms) continue;
+      by_number[entry.number] = entry.watched.request;
+    }
+    Unwatch(key);
+  }
+  std::vector<note::Request> orphans;
+  orphans.reserve(by_number.size());
+  for (auto& [number, request] : by_number) orphans.push_back(std::move(request));
+  return orphans;
+}
+
+}  // namespace martlet::jetstream

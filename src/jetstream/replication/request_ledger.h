@@ -1,0 +1,63 @@
+// Which requests to the API have had their answer from any server. Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include <absl/functional/function_ref.h>
+
+#include "jetstream/replication/notes.h"
+#include "jetstream/replication/recent_keys.h"
+
+namespace martlet::jetstream {
+
+/// Every server hears a request, and the one that answers sends the others a receipt. So a new
+/// leader knows what its predecessor has left unanswered, and what needs no second answer. A
+/// missing receipt proves nothing: the request may have been performed.
+///
+/// Requests are known by a hash. Equal ones each need a receipt, and one may precede its request.
+///
+/// Bound: that of RecentKeys, and kWatchedBytesMax. What it has forgotten counts as unanswered, and
+///        is not taken over.
+class RequestLedger {
+ public:
+  static constexpr uint64_t kKeptMs = 10'000;
+  /// Most clients have given up by then.
+  static constexpr uint64_t kWatchedMs = 5000;
+  static constexpr size_t kWatchedBytesMax = size_t{4} << 20;
+
+  struct Watched {
+    note::Request request;
+    ServerId leader = 0;  // to which it was left; 0: unknown
+  };
+
+  void OnHeard(uint64_t key, uint64_t now);
+  void OnAnswered(uint64_t key, uint64_t now);
+  bool IsAnswered(uint64_t key) const;
+
+  /// Keeps a request until its answer.
+  void Watch(uint64_t key, Watched watched, uint64_t now);
+  void Unwatch(uint64_t key);
+  void Unwatch(absl::FunctionRef<bool(const Watched&)> selects);
+  /// Those for which `is_orphan` has held for `grace_ms`, in which a last receipt can arrive. In
+  /// the order of Watch().
+  std::vector<note::Request> TakeOrphans(uint64_t now, uint64_t grace_ms,
+                                         absl::FunctionRef<bool(const Watched&)> is_orphan);
+
+ private:
+  struct Entry {
+    Watched watched;
+    uint64_t number = 0;
+    uint64_t until = 0;
+    uint64_t orphan_since = UINT64_MAX;
+  };
+
+  RecentKeys open_{kKeptMs};  // how many lack an answer; -1: the receipt has come first
+  std::map<uint64_t, Entry> watched_;
+  size_t watched_bytes_ = 0;
+  uint64_t watches_ = 0;
+};
+
+}  // namespace martlet::jetstream
