@@ -109,12 +109,18 @@ void SetDelays(const std::vector<Node*>& nodes, Chance& chance) {
 }  // namespace
 
 Deployment::Deployment(Chance chance) {
-  home = AddCluster(*this, "a", chance.Pick({1, 3, 3, 3, 3, 3, 4, 5}), chance);
+  const std::vector<Node*> members = home =
+      AddCluster(*this, "a", chance.Pick({1, 3, 3, 3, 3, 4, 4, 5}), chance);
+  if (home.size() > 3 && chance.OneIn(2)) home.pop_back();
   AddJetStream(home, chance);
   if (home.size() > 1 && chance.OneIn(4)) {
     behind_gateway = AddCluster(*this, "b", chance.Pick({1, 2}), chance);
-    AddGateway(home, behind_gateway);
-    AddGateway(behind_gateway, home);
+    AddGateway(members, behind_gateway);
+    AddGateway(behind_gateway, members);
+    if (chance.OneIn(2)) {
+      for (Node* const node : behind_gateway)
+        node->config += "jetstream {store_dir: \"/store\", shards: 1}\n";
+    }
   }
   if (chance.OneIn(4)) {
     leaves = AddCluster(*this, "l", chance.Pick({1, 2}), chance);

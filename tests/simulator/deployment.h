@@ -24,7 +24,7 @@ struct Deployment {
 
   Host& clients = Host::Add("app");
   std::deque<Node> nodes;
-  /// The cluster with JetStream and MQTT, or a single server.
+  /// The servers with the streams and MQTT. Their cluster may have one more without either.
   std::vector<Node*> home;
   std::vector<Node*> behind_gateway;
   std::vector<Node*> leaves;

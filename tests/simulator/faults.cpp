@@ -28,7 +28,6 @@ class Fault {
     // The state of a rollback is global, and here all servers share it.
     if (std::exchange(world_.is_upgrading, true)) return;
     Begin("upgrade");
-    world_.upgrades.push_back(Now());
     const std::string result = node_.Upgrade();
     if (world_.faults == Faults::kPlanned) AwaitHealth(world_);
     if (!absl::StrContains(result, "Upgraded") && world_.IsCalmSince(0))
@@ -44,6 +43,11 @@ class Fault {
   void SlowDisk() {
     Begin("slow disk");
     SetMeanwhile(node_.host.disk.sync_time, chance_.Spread(3 * kMillisecond, 30 * kMillisecond));
+  }
+
+  void PacketLoss() {
+    Begin("packet loss");
+    SetOnAllLinks(&Link::retransmission, chance_.Spread(5 * kMillisecond, 60 * kMillisecond));
   }
 
   void StepDown() {
@@ -87,7 +91,7 @@ class Fault {
   }
 
   void Partition() {
-    const bool is_whole = chance_.OneIn(2);
+    const bool is_whole = chance_.OneIn(2) || world_.failure == Failure::kOutage;
     std::vector<Link*> links;
     std::string text = "partition";
     for (Node* const other : world_.deployment.all) {
@@ -100,6 +104,20 @@ class Fault {
     for (Link* const link : links) ++link->cuts;
     Last();
     for (Link* const link : links) --link->cuts;
+  }
+
+  void CutLink() {
+    const std::vector<Node*>& home = world_.deployment.home;
+    Host& other = home[home[0] == &node_ ? 1 : 0]->host;
+    Begin("cut link to " + other.name);
+    ++other.LinkTo(node_.host).cuts;
+    SetMeanwhile(node_.host.LinkTo(other).cuts, 1);
+    --other.LinkTo(node_.host).cuts;
+  }
+
+  void SlowLinks() {
+    Begin("slow links");
+    SetOnAllLinks(&Link::bytes_per_second, chance_.Spread(200'000, 2'000'000));
   }
 
   void SlowLink() {
@@ -149,7 +167,9 @@ class Fault {
   }
 
   void Last() {
+    world_.failing_since = Now();
     Sleep(duration_);
+    world_.failing_since = kNever;
     Trace("FAULT", text_ + " ends");
   }
 
@@ -158,6 +178,14 @@ class Fault {
     const Value before = std::exchange(setting, value);
     Last();
     setting = before;
+  }
+
+  void SetOnAllLinks(int64_t Link::*setting, int64_t value) {
+    for (const Node* const other : world_.deployment.all)
+      node_.host.LinkTo(other->host).*setting = value;
+    Last();
+    for (const Node* const other : world_.deployment.all)
+      node_.host.LinkTo(other->host).*setting = Link().*setting;
   }
 
   void StartLater() {
@@ -178,13 +206,14 @@ class Fault {
   World& world_;
   Chance& chance_;
   Node& node_;
-  const Time duration_ = chance_.Spread(50 * kMillisecond, 15 * kSecond);
+  const Time duration_ = world_.victim != nullptr ? chance_.Between(kSecond, 25 * kSecond)
+                                                  : chance_.Spread(50 * kMillisecond, 15 * kSecond);
   std::string text_;
 };
 
-constexpr std::array kPlannedKinds = {&Fault::Reload,   &Fault::Upgrade,      &Fault::Upgrade,
-                                      &Fault::BusyCpu,  &Fault::SlowDisk,     &Fault::StepDown,
-                                      &Fault::StepDown, &Fault::MetaStepDown, &Fault::Scale};
+constexpr std::array kPlannedKinds = {
+    &Fault::Reload,   &Fault::Upgrade,  &Fault::Upgrade,      &Fault::BusyCpu, &Fault::SlowDisk,
+    &Fault::StepDown, &Fault::StepDown, &Fault::MetaStepDown, &Fault::Scale,   &Fault::PacketLoss};
 constexpr std::array kFailureKinds = {&Fault::Restart,          &Fault::Kill,      &Fault::Kill,
                                       &Fault::PowerCut,         &Fault::PowerCut,  &Fault::Freeze,
                                       &Fault::Partition,        &Fault::Partition, &Fault::SlowLink,
@@ -197,23 +226,44 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   const auto add = [&](const auto& from, int64_t count) {
     while (count-- > 0) kinds.push_back(from[chance.Bits() % from.size()]);
   };
-  add(kPlannedKinds, world.faults == Faults::kAll ? chance.Between(0, 2) : chance.Between(1, 4));
-  if (world.faults == Faults::kAll) add(kFailureKinds, chance.Between(1, 4));
+  add(kPlannedKinds, world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
+  if (world.has_failures()) add(kFailureKinds, chance.Between(1, 4));
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
   return kinds;
+}
+
+void AwaitNextFault(World& world, Chance& chance) {
+  const Time pause = chance.Spread(100 * kMillisecond, 4 * kSecond);
+  world.busy_from = Now() + pause - 30 * kMillisecond;
+  world.busy_until = Now() + pause + 200 * kMillisecond;
+  Sleep(pause);
+}
+
+void InjectSingleFailures(World& world, Chance& chance) {
+  for (int64_t left = chance.Between(1, 2); left > 0; --left) {
+    AwaitHealth(world);
+    Sleep(world.calm_from == kNever ? kRecoveryTime : kTimeout);
+    AwaitNextFault(world, chance);
+    world.first_failure = std::min(world.first_failure, Now());
+    world.calm_from = kNever;
+    const Fault::Kind kind =
+        world.failure == Failure::kCutLink ? &Fault::CutLink
+        : world.failure == Failure::kSlowLinks
+            ? &Fault::SlowLinks
+            : chance.Pick({&Fault::Kill, &Fault::PowerCut, &Fault::Freeze, &Fault::Partition});
+    (Fault(world, chance, *world.victim).*kind)();
+  }
 }
 
 }  // namespace
 
 void InjectFaults(World& world, Chance& chance) {
+  if (world.victim != nullptr) return InjectSingleFailures(world, chance);
   const std::vector<Fault::Kind> kinds = PickKinds(world, chance);
   std::set<const Node*> taken;
   Tasks tasks(chance);
   for (int64_t left = chance.Between(4, 16); left > 0; --left) {
-    const Time pause = chance.Spread(100 * kMillisecond, 4 * kSecond);
-    world.busy_from = Now() + pause - 30 * kMillisecond;
-    world.busy_until = Now() + pause + 200 * kMillisecond;
-    Sleep(pause);
+    AwaitNextFault(world, chance);
     const Fault::Kind kind = chance.Pick(kinds);
     std::vector<Node*> nodes = {chance.Pick(world.deployment.all)};
     if (world.faults == Faults::kNone) {

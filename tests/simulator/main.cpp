@@ -24,9 +24,8 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seed N         the first seed (default 1)
   --seeds N        how many (default 1)
   --seconds N      begin no seed after this time
-  --faults KIND    none, planned or all, whatever the seed picks
-  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt or wills, the same
-  --strict         known faults fail too
+  --faults KIND    none, planned, one or all, whatever the seed picks
+  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills or bulk, the same
   --ignore-syncs   disks lie, which the checks must notice
   --trace          print the plan, faults, logs and answers
   --traffic        also print all bytes
@@ -51,7 +50,7 @@ bool ReadOption(std::string_view name, std::string_view value, Arguments& argume
     arguments.run.workload = value;
     return std::ranges::any_of(kWorkloads, [&](const Workload& one) { return one.name == value; });
   }
-  constexpr std::array<std::string_view, 3> kFaults = {"none", "planned", "all"};
+  constexpr std::array<std::string_view, 4> kFaults = {"none", "planned", "one", "all"};
   const auto* const faults = std::ranges::find(kFaults, value);
   arguments.run.faults = static_cast<Faults>(faults - kFaults.begin());
   return name == "--faults" && faults != kFaults.end();
@@ -62,8 +61,6 @@ bool ReadArguments(char** words, Arguments& arguments) {
     const std::string_view name = *words++;
     if (name == "--trace" || name == "--traffic") {
       arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
-    } else if (name == "--strict") {
-      arguments.run.is_strict = true;
     } else if (name == "--ignore-syncs") {
       arguments.run.ignores_syncs = true;
     } else if (*words == nullptr || !ReadOption(name, *words++, arguments)) {

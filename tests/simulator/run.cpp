@@ -1,6 +1,7 @@
 #include "run.h"
 
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
 
 #include "clients/nats_client.h"
 #include "faults.h"
@@ -10,9 +11,6 @@
 
 namespace martlet::simulator {
 namespace {
-
-// Retransmissions, redials, elections and the clients' timeouts may follow each other.
-constexpr Time kRecoveryTime = 20 * kSecond;
 
 void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
@@ -42,12 +40,36 @@ void CheckInterestEnds(World& world, Chance& chance) {
     client.Request(subject, "", /*no responders*/ {503});
 }
 
+// Pools and tables may stay larger than at the start, so it counts blocks as well as bytes.
+void CheckMemoryReturns(World& world, Chance& chance, const std::vector<HeapUse>& at_start) {
+  constexpr HeapUse kKept = {.blocks = 100'000, .bytes = 400 << 20};
+  {
+    NatsClient client(world, chance, "cleaner");
+    const std::string names = JsonField(client.Retry("$JS.API.STREAM.NAMES", "").body, "streams");
+    for (const std::string& name : std::vector<std::string>(
+             absl::StrSplit(names, absl::ByAnyChar("[\",]"), absl::SkipEmpty()))) {
+      if (name != "null" && !name.starts_with("$MQTT"))
+        client.Retry("$JS.API.STREAM.DELETE." + name, "");
+    }
+  }
+  Sleep(40 * kSecond);
+  for (auto before = at_start.begin(); const Node* const node : world.deployment.all) {
+    const HeapUse now = *node->process().heap_use;
+    const HeapUse kept = {now.blocks - before->blocks, now.bytes - before->bytes};
+    const std::string text = absl::StrCat(node->host.name, " keeps ", kept.blocks,
+                                          " more blocks and ", kept.bytes, " more bytes");
+    Trace("heap", text);
+    if (kept.blocks > kKept.blocks || kept.bytes > kKept.bytes)
+      Fail("memory does not return", text);
+    ++before;
+  }
+}
+
 void RunWorld(Chance& chance, const RunOptions& options) {
-  const Faults faults =
-      chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned, Faults::kPlanned,
-                   Faults::kAll, Faults::kAll, Faults::kAll, Faults::kAll});
+  const Faults faults = chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned,
+                                     Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
+                                     Faults::kAll, Faults::kAll, Faults::kAll});
   World world(chance.Fork(), options.faults.value_or(faults));
-  world.is_strict = options.is_strict;
   for (Node* const node : world.deployment.all) {
     node->host.disk.ignores_syncs = options.ignores_syncs;
     node->Start();
@@ -56,6 +78,9 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   AwaitHealth(world);
   Sleep(3 * kSecond);  // /healthz does not wait for all routes, gateways and leaf links
 
+  std::vector<HeapUse> at_start(world.deployment.all.size());
+  std::ranges::transform(world.deployment.all, at_start.begin(),
+                         [](const Node* node) { return *node->process().heap_use; });
   Tasks workloads(chance);
   StartWorkloads(world, chance, options.workload, workloads);
   Sleep(kInterestTime);
@@ -70,6 +95,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   workloads.JoinAll();
   CheckSilence(world);
   CheckInterestEnds(world, chance);
+  if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);
 }
 
 }  // namespace

@@ -14,7 +14,6 @@ struct RunOptions {
   // The seed picks what is left empty.
   std::optional<Faults> faults;
   std::string_view workload;
-  bool is_strict = false;
   bool ignores_syncs = false;
 };
 

@@ -14,8 +14,11 @@ namespace martlet::simulator {
 enum class Faults : uint8_t {
   kNone,
   kPlanned,  // which clients must not notice
+  kOne,      // failure at a time, of one member of three or more: the others must cope at once
   kAll,
 };
+
+enum class Failure : uint8_t { kAny, kOutage, kCutLink, kSlowLinks };
 
 struct World {
   struct Stream {
@@ -32,6 +35,17 @@ struct World {
     if (faults == Faults::kPlanned && deployment.all == deployment.home &&
         deployment.home.size() > 1 && chance.OneIn(3))
       without_clients = chance.Pick(deployment.home);
+    if (faults != Faults::kOne || deployment.home.size() == 1) return;
+    victim = chance.Pick(deployment.home);
+    failure = chance.Pick({Failure::kOutage, Failure::kOutage, Failure::kOutage, Failure::kCutLink,
+                           Failure::kSlowLinks});
+  }
+
+  bool has_failures() const { return faults >= Faults::kOne; }
+  /// Whether it is a member that only ever loses one other.
+  bool IsSpared(const Node& node) const {
+    return failure == Failure::kOutage && &node != victim &&
+           std::ranges::count(deployment.home, &node) > 0;
   }
 
   /// Whether no failure can have touched what began at that time. All guarantees then hold.
@@ -51,13 +65,13 @@ struct World {
   }
 
   int PickReplicas(Chance& chance) const {
-    const int wanted =
-        without_clients != nullptr ? chance.Pick({3, 5}) : chance.Pick({1, 2, 3, 3, 3, 5});
+    const int wanted = without_clients != nullptr || victim != nullptr
+                           ? chance.Pick({3, 5})
+                           : chance.Pick({1, 2, 3, 3, 3, 5});
     return std::min(wanted, static_cast<int>(deployment.home.size()));
   }
   const char* PickStorage(Chance& chance) const {
-    return chance.OneIn(4) && faults != Faults::kAll ? R"("storage":"memory")"
-                                                     : R"("storage":"file")";
+    return chance.OneIn(4) && !has_failures() ? R"("storage":"memory")" : R"("storage":"file")";
   }
   Node& PickNode(Chance& chance, const std::vector<Node*>& nodes) const {
     for (;;) {
@@ -67,13 +81,12 @@ struct World {
 
   Deployment deployment;
   const Faults faults;
-  /// Known faults fail the run too.
-  bool is_strict = false;
-  /// When the deletion of a stream was last requested.
-  Time deleted_at = 0;
+  /// For Faults::kOne.
+  Node* victim = nullptr;
+  Failure failure = Failure::kAny;
+  /// Since when it has that failure now.
+  Time failing_since = kNever;
   bool is_upgrading = false;
-  /// When each began.
-  std::vector<Time> upgrades;
   /// Its restarts count as planned.
   Node* without_clients = nullptr;
   /// For the operator's step-downs and scaling.

@@ -20,6 +20,7 @@ class MqttClient {
   MqttClient(World& world, Chance& chance, const std::string& id, Handler handler = {},
              std::string will = {});
 
+  const Connection& connection() const { return connection_; }
   std::string Label() const { return connection_.Label(); }
   /// Without a DISCONNECT.
   void Reconnect();

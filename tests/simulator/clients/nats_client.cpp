@@ -3,7 +3,6 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 
-#include "known_faults.h"
 #include "os/trace.h"
 
 namespace martlet::simulator {
@@ -41,6 +40,12 @@ uint64_t NatsClient::Subscribe(const std::string& subject, Handler handler) {
 void NatsClient::Unsubscribe(uint64_t id) {
   subscriptions_.erase(id);
   absl::StrAppend(&connection_.output, "UNSUB ", id, "\r\n");
+}
+
+void NatsClient::Drain() {
+  for (const auto& [id, subscription] : subscriptions_)
+    absl::StrAppend(&connection_.output, "UNSUB ", id, "\r\n");
+  Flush();
 }
 
 void NatsClient::Publish(const std::string& subject, const std::string& body,
@@ -115,7 +120,9 @@ bool NatsClient::Flush() {
 
 void NatsClient::OnTimeout(const std::string& subject, Time began) {
   const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
-  if (world_.IsCalmSince(began) && !known_faults::CreationMayBeUnanswered(world_, subject, began))
+  const bool needs_no_leader = subject == "PING" || (subject.starts_with("$JS.API.") &&
+                                                     !subject.starts_with("$JS.API.DIRECT."));
+  if (world_.IsCalmSince(began) || (needs_no_leader && world_.IsSpared(connection_.node())))
     Fail("no answer", Label() + " " + text);
   Trace(Label(), "no answer to " + text);
 }
@@ -144,8 +151,7 @@ void NatsClient::OnAnswer(const Message& message) {
   Trace(Label(), text);
   if (!request.answer) {
     request.answer = message;
-  } else if (world_.IsCalmSince(request.began) &&
-             !known_faults::IsLateNotFound(world_, message, request.began)) {
+  } else if (world_.IsCalmSince(request.began)) {
     Fail("a second answer", Label() + " " + text);
   }
 }

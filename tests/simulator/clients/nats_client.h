@@ -30,6 +30,8 @@ class NatsClient {
   /// The subject may be followed by a queue group. The handler must not wait.
   uint64_t Subscribe(const std::string& subject, Handler handler);
   void Unsubscribe(uint64_t id);
+  /// Ends all subscriptions until the next Reconnect(), and handles their last messages.
+  void Drain();
   /// Each header ends with CRLF.
   void Publish(const std::string& subject, const std::string& body, const std::string& reply = {},
                const std::string& headers = {});

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <memory>
 
+#include "os/heap.h"
 #include "os/process.h"
 
 // NOLINTBEGIN(bugprone-macro-parentheses,misc-use-internal-linkage)
@@ -40,6 +41,7 @@ std::shared_ptr<Kind> FileAt(int fd) {
 
 template <class Kind = File, class Call>
 int With(int fd, const Call& call) {
+  const KernelScope kernel;
   const std::shared_ptr<Kind> file = FileAt<Kind>(fd);
   return ToErrno(file == nullptr ? -EBADF : static_cast<int>(call(*file)));
 }

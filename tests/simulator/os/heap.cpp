@@ -11,6 +11,7 @@
 #include <absl/hash/hash.h>
 
 #include "base/check.h"
+#include "os/scheduler.h"
 
 // Abseil seeds its hashes with this address. The linker puts the section in a fixed place.
 [[gnu::section("hash_seed")]] const void* const absl::hash_internal::MixingHashState::kSeed =
@@ -27,7 +28,8 @@ constexpr uint32_t kInUse = 0xA110CA7E;
 
 struct alignas(16) Header {
   char* block;  // while it is free, the next such header
-  uint32_t size_class;
+  uint16_t size_class;
+  uint16_t owner;  // in `uses`
   uint32_t state;
 };
 
@@ -35,6 +37,8 @@ uintptr_t next_mapping = kRegionBytes;
 char* unused = nullptr;
 size_t unused_bytes = 0;
 std::array<char*, 256> free_blocks;
+std::array<HeapUse, 1024> uses;  // the first is that of kernels and clients
+size_t last_use = 0;
 
 // Four classes for each power of two, from 64 bytes on.
 size_t BytesOf(uint32_t size_class) { return size_t{4 + size_class % 4} << (4 + size_class / 4); }
@@ -67,7 +71,12 @@ void* Allocate(size_t bytes, size_t alignment) {
     free_blocks[size_class] = reinterpret_cast<Header*>(block)->block;
   }
   char* const memory = block + alignment - (reinterpret_cast<uintptr_t>(block) & (alignment - 1));
-  reinterpret_cast<Header*>(memory)[-1] = {block, size_class, kInUse};
+  const ThreadGroup* const group = KernelScope::depth == 0 ? CurrentGroup() : nullptr;
+  HeapUse* const use = group == nullptr ? uses.data() : group->heap_use;
+  ++use->blocks;
+  use->bytes += static_cast<int64_t>(BytesOf(size_class));
+  reinterpret_cast<Header*>(memory)[-1] = {block, static_cast<uint16_t>(size_class),
+                                           static_cast<uint16_t>(use - uses.data()), kInUse};
   return std::memset(memory, 0xCD, std::min(bytes, kPoisonedBytes));
 }
 
@@ -75,12 +84,16 @@ void Free(void* memory) {
   if (memory == nullptr) return;
   const Header header = static_cast<Header*>(memory)[-1];
   CHECK(header.state == kInUse);
+  --uses[header.owner].blocks;
+  uses[header.owner].bytes -= static_cast<int64_t>(BytesOf(header.size_class));
   std::memset(header.block, 0xDD, std::min(BytesOf(header.size_class), kPoisonedBytes));
   reinterpret_cast<Header*>(header.block)->block = free_blocks[header.size_class];
   free_blocks[header.size_class] = header.block;
 }
 
 }  // namespace
+
+HeapUse* NewHeapUse() { return &uses.at(++last_use); }
 
 void RestartHeap() {
   next_mapping = 2 * kRegionBytes;

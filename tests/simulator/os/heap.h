@@ -3,8 +3,27 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace martlet::simulator {
+
+/// What one program has allocated and not freed.
+struct HeapUse {
+  int64_t blocks = 0;
+  int64_t bytes = 0;
+};
+/// It lasts as long as the run.
+HeapUse* NewHeapUse();
+
+/// While one exists, its thread allocates for the kernel: pages of files, and buffers of sockets.
+struct KernelScope {
+  KernelScope() { ++depth; }
+  ~KernelScope() { --depth; }
+  KernelScope(const KernelScope&) = delete;
+  KernelScope& operator=(const KernelScope&) = delete;
+
+  static inline thread_local int depth = 0;
+};
 
 /// Later addresses do not depend on what was allocated so far.
 void RestartHeap();

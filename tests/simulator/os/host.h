@@ -18,6 +18,7 @@ struct Link {
   Time jitter = 200 * kMicrosecond;  // each connection has its own, so they overtake each other
   int64_t bytes_per_second = 1'000'000'000;  // of each connection
   int cuts = 0;
+  Time retransmission = 0;  // how long a segment is late that is lost now and then
 };
 
 struct Host {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/exec_pointers.h"
 #include "os/chance.h"
+#include "os/heap.h"
 
 namespace martlet::simulator {
 
@@ -33,6 +34,7 @@ Process& Process::Current() {
 }
 
 void Process::Execute(std::vector<std::string> arguments, std::vector<std::string> variables) {
+  heap_use = NewHeapUse();
   arguments_ = std::move(arguments);
   variables_ = std::move(variables);
   for (size_t fd = 0; fd < descriptors_.size(); ++fd) {

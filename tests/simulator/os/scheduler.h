@@ -14,6 +14,7 @@ inline constexpr Time kMillisecond = 1000 * kMicrosecond;
 inline constexpr Time kSecond = 1000 * kMillisecond;
 inline constexpr Time kNever = INT64_MAX;
 
+struct HeapUse;
 struct Thread;
 
 /// The threads of a process.
@@ -26,6 +27,8 @@ class ThreadGroup {
 
   /// How long a ready thread may wait for a CPU.
   Time latency_max = 50 * kMicrosecond;
+  /// Since its last exec.
+  HeapUse* heap_use = nullptr;
 
  private:
   friend struct Thread;

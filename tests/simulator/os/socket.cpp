@@ -126,7 +126,8 @@ struct stat Socket::Stat() const {
 void Socket::Transmit(Flag flag, std::string_view bytes) {
   const Link& way = link();
   busy_until_ = std::max(busy_until_, Now()) + std::ssize(bytes) * kSecond / way.bytes_per_second;
-  const Time arrives = busy_until_ + way.delay + OsChance().Spread(kMicrosecond, way.jitter);
+  const Time late = way.retransmission != 0 && OsChance().OneIn(32) ? way.retransmission : 0;
+  const Time arrives = busy_until_ + late + way.delay + OsChance().Spread(kMicrosecond, way.jitter);
   if (in_flight_.empty()) DeliverAt(arrives);
   in_flight_.push_back({flag, arrives, std::string(bytes)});
 }

@@ -2,26 +2,17 @@
 #include <absl/strings/str_cat.h>
 
 #include "clients/nats_client.h"
-#include "known_faults.h"
 #include "os/trace.h"
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
 namespace {
 
-void CreateAndUse(World& world, Chance& chance, NatsClient& client, const std::string& name,
-                  int replicas) {
+void CreateAndUse(World& world, NatsClient& client, const World::Stream& stream, int replicas) {
   const Time began = Now();
-  const World::Stream stream = {name, world.PickStorage(chance)};
+  const std::string& name = stream.name;
   client.Retry("$JS.API.STREAM.CREATE." + name, stream.Config(replicas));
-  const std::string id = "Nats-Msg-Id: only\r\n";
-  const bool may_be_early = known_faults::PublishMayOvertakeNewStream(world);
-  const std::optional<Message> ack =
-      client.Request(name, name, may_be_early ? NatsClient::Errors{503} : NatsClient::Errors{}, id);
-  if (!ack || ack->Error() != 0) {
-    client.Idle(kInterestTime);
-    client.Retry(name, name, {}, id);
-  }
+  client.Retry(name, name, {}, "Nats-Msg-Id: only\r\n");
   client.CreateConsumer(name, "c", R"("ack_policy":"explicit")");
   const std::vector<Message> batch = client.Fetch(name + ".c", 1, kTimeout);
   if (batch.empty() ? world.IsCalmSince(began) : batch[0].body != name)
@@ -36,10 +27,9 @@ void CheckExists(NatsClient& client, const std::string& name) {
     Fail("a stream has a wrong state", name + " " + JsonField(info.body, "state"));
 }
 
-void CheckGone(const World& world, NatsClient& client, const std::string& name) {
+void CheckGone(NatsClient& client, const std::string& name) {
   const Message info = client.Retry("$JS.API.STREAM.INFO." + name, "", {kStreamNotFound});
-  if (info.Error() == 0 && !known_faults::IsCreatedAgain(world, info))
-    Fail("a deleted stream exists", client.Label() + " " + name);
+  if (info.Error() == 0) Fail("a deleted stream exists", client.Label() + " " + name);
 }
 
 }  // namespace
@@ -52,7 +42,8 @@ void RunLifeCycle(World& world, Chance& chance) {
     const int replicas = world.PickReplicas(chance);
     const std::string name = absl::StrCat("R", replicas, "_", number);
     NatsClient client(world, chance, absl::StrCat("owner", number));
-    CreateAndUse(world, chance, client, name, replicas);
+    const World::Stream stream = {name, world.PickStorage(chance)};
+    CreateAndUse(world, client, stream, replicas);
     // A creation that has timed out may still be on its way.
     const bool was_prompt = Now() < began + kTimeout && client.connection().opened_at() == began;
     client.Think();
@@ -60,17 +51,17 @@ void RunLifeCycle(World& world, Chance& chance) {
     if (!was_prompt || chance.OneIn(8)) {
       kept.push_back(name);
     } else {
-      world.deleted_at = Now();
+      if (chance.OneIn(2)) client.Retry("$JS.API.STREAM.UPDATE." + name, stream.Config(replicas));
       const Message answer = client.Retry("$JS.API.STREAM.DELETE." + name, "", {kStreamNotFound});
       if (answer.Error() != 0 && world.IsCalmSince(began)) Fail("a stream is not found", name);
-      if (world.IsCalmSince(began)) CheckGone(world, client, name);
+      if (world.IsCalmSince(began)) CheckGone(client, name);
       deleted.push_back(name);
     }
     client.Think();
   }
   NatsClient client(world, chance, "owner-check");
   for (const std::string& name : kept) CheckExists(client, name);
-  for (const std::string& name : deleted) CheckGone(world, client, name);
+  for (const std::string& name : deleted) CheckGone(client, name);
 }
 
 }  // namespace martlet::simulator

@@ -15,6 +15,7 @@ void RunMqtt(World& world, Chance& chance) {
   uint64_t published = 0;
   uint64_t received = 0;
   Time published_at = kNever;
+  std::vector<Time> confirmed_at;
   MqttClient device(world, chance, "device", [&](const std::string& payload) {
     const uint64_t number = ToNumber(payload);
     const std::string what = absl::StrCat(number, " after ", received, " with QoS ", qos);
@@ -28,6 +29,7 @@ void RunMqtt(World& world, Chance& chance) {
     for (MqttClient sensor(world, own, "sensor"); world.is_running();
          sensor.Idle(world.ThinkTime(own))) {
       sensor.Publish("sensors/a", std::to_string(++published), qos);
+      confirmed_at.push_back(Now());
       if (own.OneIn(roaming_odds)) sensor.Reconnect();
     }
     published_at = Now();
@@ -35,6 +37,10 @@ void RunMqtt(World& world, Chance& chance) {
   while (published_at == kNever || received < published) {
     if (Now() - kTimeout > published_at)
       Fail("a device gets no more", absl::StrCat(received, " of ", published, " with QoS ", qos));
+    const Connection& connection = device.connection();
+    if (world.IsSpared(connection.node()) && received < confirmed_at.size() &&
+        Now() > std::max(confirmed_at[received], connection.opened_at()) + 3 * kTimeout)
+      Fail("a device waits", absl::StrCat(device.Label(), " after ", received));
     device.Idle(world.ThinkTime(chance));
     if (world.is_running() && chance.OneIn(roaming_odds)) device.Reconnect();
   }

@@ -20,6 +20,7 @@ class PubSub {
   void Run(Chance& chance) {
     Tasks tasks(chance);
     for (Audience& audience : audiences_) {
+      audience.has_churn = !audience.queue.empty() && chance.OneIn(3);
       for (int64_t left = audience.queue.empty() ? 1 : chance.Between(1, 3); left > 0; --left)
         tasks.Start([&, left](Chance& own) { Subscribe(own, audience, left); });
     }
@@ -47,6 +48,7 @@ class PubSub {
     std::string user;
     std::vector<std::string> filters;
     std::string queue;
+    bool has_churn = false;  // all members but the first come and go
     std::set<uint64_t> received;
   };
 
@@ -81,10 +83,17 @@ class PubSub {
       const bool is_new = audience.received.insert(id).second;
       if (!world_.IsCalmSince(sent.at)) return;
       if (!is_new) Fail("a message comes twice", what);
-      if (std::exchange(latest[sent.user], id) > id) Fail("a message is out of order", what);
+      // A message for a member that has left comes to another by a longer way.
+      if (!audience.has_churn && std::exchange(latest[sent.user], id) > id)
+        Fail("a message is out of order", what);
     };
     for (const std::string& filter : audience.filters)
       client.Subscribe(filter + " " + audience.queue, receive);
+    for (; audience.has_churn && member > 1 && world_.is_running(); client.Reconnect()) {
+      do client.Think();
+      while (!chance.OneIn(4));
+      client.Drain();
+    }
     while (world_.is_running()) client.Idle(kSecond);
     client.Idle(kInterestTime);
   }

@@ -29,6 +29,7 @@ class StreamWorkload {
       workers.Start([=, this](Chance& own) { Work(own, absl::StrCat("worker", left)); });
     }
     if (retention_ == "limits") workers.Start([this](Chance& own) { Watch(own); });
+    if (has_copy_) workers.Start([this](Chance& own) { Get(own); });
     writers.JoinAll();
     written_at_ = Now();
     workers.JoinAll();
@@ -41,14 +42,15 @@ class StreamWorkload {
     CreateStream(
         world_, chance_,
         {"LOG",
-         absl::StrCat(R"("subjects":["log.*"],"duplicate_window":3600000000000,"retention":")",
-                      retention_, "\",", world_.PickStorage(chance_))});
+         absl::StrCat(
+             R"("subjects":["log.*"],"allow_direct":true,"duplicate_window":3600000000000,"retention":")",
+             retention_, "\",", world_.PickStorage(chance_))});
     NatsClient(world_, chance_, "create-work")
         .CreateConsumer("LOG", "work", R"("ack_policy":"explicit","ack_wait":3000000000)");
     if (has_copy_)
-      CreateStream(
-          world_, chance_,
-          {"COPY", chance_.Pick({R"("mirror":{"name":"LOG"})", R"("sources":[{"name":"LOG"}])"})});
+      CreateStream(world_, chance_,
+                   {"COPY", chance_.Pick({R"("mirror":{"name":"LOG"},"mirror_direct":true)",
+                                          R"("sources":[{"name":"LOG"}])"})});
     Sleep(kInterestTime);
   }
 
@@ -70,7 +72,7 @@ class StreamWorkload {
     };
     NatsClient client(world_, chance, name);
     // Without failures no id is needed.
-    const bool has_ids = chance.OneIn(2) || world_.faults == Faults::kAll;
+    const bool has_ids = chance.OneIn(2) || world_.has_failures();
     const auto headers = [&](const std::string& id) {
       return has_ids ? "Nats-Msg-Id: " + id + "\r\n" : "";
     };
@@ -133,6 +135,15 @@ class StreamWorkload {
     for (; written_at_ == kNever || last < ids_.rbegin()->first; client.Idle(kSecond)) {
       if (Now() - kTimeout > written_at_)
         Fail("a watcher gets no more", absl::StrCat(client.Label(), " after ", last));
+    }
+  }
+
+  // A mirror answers too, and may be behind.
+  void Get(Chance& chance) {
+    for (NatsClient client(world_, chance, "getter"); world_.is_running(); client.Think()) {
+      const std::optional<Message> got =
+          client.Request("$JS.API.DIRECT.GET.LOG.log.writer1", "", {404});
+      if (got && got->Error() == 0) Observe(ToNumber(got->Header("Nats-Sequence")), got->Id());
     }
   }
 

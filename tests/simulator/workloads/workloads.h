@@ -13,6 +13,7 @@ void RunService(World& world, Chance& chance);
 void RunStream(World& world, Chance& chance);
 void RunKeyValue(World& world, Chance& chance);
 void RunBatches(World& world, Chance& chance);
+void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
@@ -29,6 +30,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"lifecycle", RunLifeCycle},
                                                             {"batches", RunBatches},
                                                             {"wills", RunWills},
+                                                            {"bulk", RunBulk},
                                                             {"mqtt", RunMqtt}});
 
 /// The operator then moves and scales it.
