@@ -4,7 +4,7 @@
 #include <thread>
 #include <utility>
 
-#include "shard/client_connection.h"
+#include "shard/client/client_connection.h"
 
 namespace martlet::lockstep {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "control/control_shard.h"
-#include "control/mesh_settings.h"
+#include "control/peer/mesh_settings.h"
 #include "ops/log_options.h"
 #include "transport/pem_files.h"
 

@@ -65,7 +65,7 @@ enum class RecordKind : uint8_t {
   kLeafEvent,
   kCloseLeaf,
   kHandover,      // a step of an upgrade, and the answer (shard/handover_record.h)
-  kAdoptGateway,  // for gateways (shard/gateway_records.h)
+  kAdoptGateway,  // for gateways (shard/peer/gateway_records.h)
   kGatewayAction,
   kGatewayRelay,
   kGatewayEvent,

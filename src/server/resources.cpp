@@ -11,7 +11,7 @@
 #include "config/show.h"
 #include "config/validate.h"
 #include "server/server.h"
-#include "shard/open_store.h"
+#include "shard/stream/open_store.h"
 
 namespace martlet::server {
 namespace {

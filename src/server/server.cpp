@@ -21,7 +21,7 @@
 #include "config/adjustments.h"
 #include "config/tuning_keys.h"
 #include "config/validate.h"
-#include "control/resolver_start.h"
+#include "control/account/resolver_start.h"
 #include "handover/rollback.h"
 #include "host/quick_checks.h"
 #include "ops/log_options.h"

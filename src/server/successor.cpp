@@ -11,13 +11,13 @@
 #include "base/alarm.h"
 #include "base/ascii.h"
 #include "config/system_environment.h"
-#include "control/reloader.h"
+#include "control/reload/reloader.h"
 #include "handover/features.h"
 #include "handover/rollback.h"
 #include "ops/log_options.h"
 #include "ops/notify.h"
 #include "server/server.h"
-#include "shard/open_store.h"
+#include "shard/stream/open_store.h"
 #include "transport/pem_files.h"
 
 namespace martlet::server {

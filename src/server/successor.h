@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "control/process_state.h"
+#include "control/upgrade/process_state.h"
 #include "handover/record_file.h"
 #include "handover/role.h"
 

@@ -12,7 +12,7 @@
 #include "base/unique_fd.h"
 #include "delivery/session.h"
 #include "io/loop.h"
-#include "shard/arrivals.h"
+#include "shard/client/arrivals.h"
 #include "transport/layer.h"
 
 namespace martlet::transport {

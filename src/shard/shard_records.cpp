@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "session/mqtt/mqtt_service.h"
-#include "shard/route_connection.h"
+#include "shard/peer/route_connection.h"
 #include "shard/shard.h"
 
 namespace martlet::shard {

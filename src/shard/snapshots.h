@@ -13,7 +13,7 @@
 #include "session/client/client_session.h"
 #include "session/route/route_session.h"
 #include "session/shard_context.h"
-#include "shard/slow_readers.h"
+#include "shard/client/slow_readers.h"
 
 namespace martlet::shard {
 

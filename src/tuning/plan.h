@@ -8,9 +8,9 @@
 
 #include <martlet/options.h>
 
-#include "shard/affinity.h"
-#include "shard/steering.h"
-#include "shard/tuning.h"
+#include "shard/client/steering.h"
+#include "shard/policy/affinity.h"
+#include "shard/policy/tuning.h"
 #include "tuning/machine.h"
 
 namespace martlet::tuning {

@@ -1,4 +1,4 @@
-#include "control/handover.h"
+#include "control/upgrade/handover.h"
 
 #include <chrono>
 #include <string>

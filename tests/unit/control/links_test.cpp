@@ -1,4 +1,4 @@
-#include "control/links.h"
+#include "control/peer/links.h"
 
 #include <gtest/gtest.h>
 

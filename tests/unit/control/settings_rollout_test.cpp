@@ -1,4 +1,4 @@
-#include "control/settings_rollout.h"
+#include "control/reload/settings_rollout.h"
 
 #include <string>
 #include <vector>

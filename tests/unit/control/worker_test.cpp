@@ -1,4 +1,4 @@
-#include "control/worker.h"
+#include "control/work/worker.h"
 
 #include <atomic>
 #include <latch>

@@ -1,4 +1,4 @@
-#include "shard/acceptor.h"
+#include "shard/client/acceptor.h"
 
 #include <cerrno>
 #include <memory>

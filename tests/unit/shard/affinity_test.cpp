@@ -1,4 +1,4 @@
-#include "shard/affinity.h"
+#include "shard/policy/affinity.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "shard/batch_policy.h"
+#include "shard/policy/batch_policy.h"
 
 #include <cstdint>
 

@@ -1,5 +1,5 @@
 // Frames between the stream shard and the shards with routes.
-#include "shard/frame_port.h"
+#include "shard/stream/frame_port.h"
 
 #include <string>
 #include <thread>

@@ -1,4 +1,4 @@
-#include "shard/idle_detector.h"
+#include "shard/policy/idle_detector.h"
 
 #include <gtest/gtest.h>
 

@@ -1,12 +1,12 @@
 // The record of a member, and the format that it needs.
-#include "shard/member_files.h"
+#include "shard/stream/member_files.h"
 
 #include <string>
 
 #include <gtest/gtest.h>
 
 #include "log_directory.h"
-#include "shard/open_store.h"
+#include "shard/stream/open_store.h"
 #include "simulated_disk.h"
 #include "store/store_format.h"
 

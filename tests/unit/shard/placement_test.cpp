@@ -1,4 +1,4 @@
-#include "shard/placement.h"
+#include "shard/client/placement.h"
 
 #include <atomic>
 #include <set>

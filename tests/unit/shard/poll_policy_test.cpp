@@ -1,4 +1,4 @@
-#include "shard/poll_policy.h"
+#include "shard/policy/poll_policy.h"
 
 #include <gtest/gtest.h>
 

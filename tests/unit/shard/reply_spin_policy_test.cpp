@@ -1,4 +1,4 @@
-#include "shard/reply_spin_policy.h"
+#include "shard/policy/reply_spin_policy.h"
 
 #include <gtest/gtest.h>
 

@@ -8,7 +8,7 @@
 
 #include "fake_server.h"
 #include "shard/connection.h"
-#include "shard/idle_detector.h"
+#include "shard/policy/idle_detector.h"
 
 namespace martlet::shard {
 namespace {

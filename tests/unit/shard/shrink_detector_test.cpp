@@ -1,4 +1,4 @@
-#include "shard/shrink_detector.h"
+#include "shard/policy/shrink_detector.h"
 
 #include <cstdint>
 

@@ -1,4 +1,4 @@
-#include "shard/spin_policy.h"
+#include "shard/policy/spin_policy.h"
 
 #include <gtest/gtest.h>
 

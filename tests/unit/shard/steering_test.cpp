@@ -1,4 +1,4 @@
-#include "shard/steering.h"
+#include "shard/client/steering.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "shard/tuning.h"
+#include "shard/policy/tuning.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "shard/turn_watch.h"
+#include "shard/policy/turn_watch.h"
 
 #include <gtest/gtest.h>
 

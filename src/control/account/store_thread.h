@@ -1,0 +1,47 @@
+// The store of a full or cache resolver, on a thread of its own.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "control/account/account_lookups.h"
+#include "control/work/job_threads.h"
+#include "resolver/store.h"
+
+namespace martlet::control {
+
+/// That thread also checks the signatures. So neither a disk nor a large sync holds up the control
+/// shard, and changes of one account cannot overtake each other.
+///
+/// Thread: the control shard's.
+/// Bound:  is_full() after kBytesMax of jobs.
+class StoreThread {
+ public:
+  static constexpr size_t kBytesMax = size_t{32} << 20;
+  using Then = JobThreads::Then;
+  /// Runs on the store's thread. What it returns runs on the control shard, after the catalog has
+  /// taken the news; it may be empty.
+  using Job = std::function<Then(resolver::Store& store, resolver::News& news)>;
+
+  StoreThread(io::Loop& loop, std::unique_ptr<resolver::Store> store, AccountLookups& accounts)
+      : store_(std::move(store)),
+        accounts_(accounts),
+        jobs_(loop, "resolver", 1, OpenWork::kAwait) {}
+
+  /// `bytes` is what the job holds.
+  void Run(size_t bytes, Job job);
+  bool is_full() const { return jobs_.bytes() >= kBytesMax; }
+  /// Null: it has a job, so the thread may be using it, or the catalog lacks its news.
+  const resolver::Store* idle_store() const { return jobs_.bytes() == 0 ? store_.get() : nullptr; }
+  void Close() { jobs_.Close(); }
+  bool closed() const { return jobs_.closed(); }
+
+ private:
+  const std::unique_ptr<resolver::Store> store_;  // outlives the thread
+  AccountLookups& accounts_;
+  JobThreads jobs_;
+};
+
+}  // namespace martlet::control

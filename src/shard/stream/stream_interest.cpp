@@ -1,0 +1,158 @@
+#include "shard/stream/stream_interest.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/hash.h"
+#include "delivery/accounts.h"
+#include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
+#include "delivery/leaf_peer.h"
+
+namespace martlet::shard {
+namespace {
+
+bool MaySendTo(const subject::Filter& of_leaf, std::string_view subject) {
+  const delivery::LeafPeer& peer = delivery::PeerOf(of_leaf);
+  if (peer.gateway != nullptr) return delivery::MayCross(*peer.gateway, subject);
+  return peer.rules == nullptr || peer.import != nullptr || peer.rules->Sends(subject);
+}
+
+}  // namespace
+
+bool ImportsService(const accounts::Version* account, std::string_view filter) {
+  return account != nullptr && account->routing != nullptr &&
+         !account->routing->rules.imports.ForEachOverlapping(filter,
+                                                             [](uint32_t) { return false; });
+}
+
+void StreamInterest::OnRecord(std::span<const char> record, jetstream::Engine* engine) {
+  delivery::StreamInterestRecord change;
+  std::memcpy(&change, record.data(), sizeof change);
+  const std::string_view filter(record.data() + sizeof change, record.size() - sizeof change);
+  if (filter.empty())
+    context_.outbox.interconnect().TakeUntoldInterest(change.shard, context_.shard);
+  if (engine == nullptr) return;
+  filter.empty() ? engine->OnInterestChanged() : engine->OnInterestChanged(change.account, filter);
+}
+
+// The index tells streams only about the subscriptions of other shards.
+void StreamInterest::ShareChange(subject::AccountId account, const std::string& subject,
+                                 jetstream::Engine& engine) {
+  engine.ShareInterestChange(account, subject);
+  const accounts::Routing* const routing = context_.versions.RoutingOf(account);
+  if (routing == nullptr) return;
+  routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
+    const accounts::Link& link = *routing->streams[place];
+    const std::string remote = link.RemoteFilter(subject);
+    if (!remote.empty()) engine.ShareInterestChange(link.exporter(), remote);
+    return true;
+  });
+}
+
+// Not through the cache, whose result the delivery is using.
+bool StreamInterest::HasNoResponder(subject::AccountId account, std::string_view subject) {
+  subject::MatchResult match;
+  context_.index.Match(account, subject, match);
+  const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
+  const auto is_api = [](const subject::Filter* one) { return one->text().ends_with(".API.>"); };
+  return match.groups.empty() && (match.plain_shards & others) == 0 &&
+         std::ranges::all_of(match.plain, is_api) && std::ranges::all_of(match.remote, is_api) &&
+         std::ranges::none_of(match.leaves, [&](auto* one) { return MaySendTo(*one, subject); }) &&
+         !ImportsService(context_.versions.Find(account), subject);
+}
+
+bool StreamInterest::HasRemoteFilter(subject::AccountId account, std::string_view filter) {
+  subject::MatchResult match;
+  context_.index.Match(account, filter, match);
+  const auto has = [&](std::span<const subject::Filter* const> filters) {
+    return std::ranges::any_of(filters, [&](auto* one) { return one->text() == filter; });
+  };
+  return has(match.remote) ||
+         std::ranges::any_of(match.groups, [&](const auto& group) { return has(group.remote); });
+}
+
+bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subject,
+                              jetstream::Audience audience, std::string_view group) {
+  const subject::MatchResult& match = context_.cache.Match(account, subject);
+  // Stream shards have no clients, so their subscribers are streams and the API.
+  const subject::ShardSet others = ~context_.outbox.interconnect().stream_shards();
+  const auto is_reached = [&](const subject::Filter* one) { return MaySendTo(*one, subject); };
+  const bool plain = (match.plain_shards & others) != 0 || !match.remote.empty() ||
+                     !match.imports.empty() || std::ranges::any_of(match.leaves, is_reached);
+  // A leaving member stays in the index for a moment, but takes no message.
+  const auto is_open = [&](const subject::MatchResult::Group& one) {
+    return context_.delivery->queue_members().IsOpen(one);
+  };
+  const auto is_exact = [&](const subject::Filter* one) { return one->text() == subject; };
+  const auto any_exact = [&](std::span<const subject::Filter* const> filters) {
+    return std::ranges::any_of(filters, is_exact);
+  };
+  const auto any_exact_leaf = [&](const subject::LeafFilters& filters) {
+    return std::ranges::any_of(filters,
+                               [&](auto* one) { return is_exact(one) && is_reached(one); });
+  };
+  switch (audience) {
+    case jetstream::Audience::kAnybodyOrStream:
+      return !match.empty();
+    case jetstream::Audience::kAnybody:
+      return plain || std::any_of(match.groups.begin(), match.groups.end(), is_open);
+    case jetstream::Audience::kFollower:
+      return plain || any_exact(match.plain);
+    case jetstream::Audience::kExact: {
+      const auto is_client = [&](const subject::Filter* one) {
+        return is_exact(one) && (one->Shards() & others) != 0;
+      };
+      return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
+             any_exact(match.remote) || any_exact_leaf(match.leaves) || !match.imports.empty();
+    }
+    case jetstream::Audience::kGroup: {
+      const auto* const found = match.FindGroup(group);
+      return found != nullptr &&
+             (any_exact(found->filters) || any_exact(found->remote) ||
+              any_exact_leaf(found->leaves)) &&
+             is_open(*found);
+    }
+  }
+  return false;
+}
+
+bool StreamInterest::IsBehindGateway(subject::AccountId account, const std::string& api) {
+  if (context_.options->gateway.name.empty()) return false;
+  const auto leads_there = [&](subject::AccountId in, const std::string& prefix) {
+    subject::MatchResult match;
+    context_.index.Match(in, prefix + ".CONSUMER.CREATE.stream", match);
+    // A wider filter may be that of any client.
+    return std::ranges::any_of(match.leaves, [&](const subject::Filter* one) {
+      return delivery::IsOfGateway(*one) &&
+             (one->text().starts_with(api + ".") ||
+              api == subject::ApiOfCluster(delivery::PeerOf(*one).origin));
+    });
+  };
+  // For nats-servers, see ApiRelay.
+  const auto system = context_.accounts.Find(context_.options->system_account);
+  return leads_there(account, api) ||
+         (system && leads_there(*system, subject::ApiOfCluster(subject::kReferenceDomain)));
+}
+
+uint32_t StreamInterest::WalkGatewayInterest(uint32_t from,
+                                             std::vector<jetstream::GatewayFilter>& out) {
+  const auto add = [&](const subject::Filter& filter) {
+    if (!filter.remote() || filter.leaf() == nullptr || !filter.queue().empty()) return;
+    const delivery::LeafPeer& peer = delivery::PeerOf(filter);
+    if (peer.gateway != nullptr && peer.link_key == 0 && filter.weight() != 0)
+      out.push_back({filter.account(), peer.origin, std::string(filter.text())});
+  };
+  return context_.index.Walk(from, jetstream::Host::kWalkedFilters, add);
+}
+
+// The links to one cluster count as one, because another member knows them only by that.
+uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view subject) {
+  for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {
+    if (MaySendTo(*filter, subject))
+      return base::HashBytes(delivery::PeerOf(*filter).origin, account) | 1U;
+  }
+  return 0;
+}
+
+}  // namespace martlet::shard
