@@ -401,7 +401,7 @@ void ClaimWill(SessionRecord& record, Will will, int64_t now_ms) {
   will.delay_s = 0;
   record.will = std::move(will);
   record.disconnected_ms = now_ms + kWillClaimMs;
-  record.has_ended = false;
+  if (std::exchange(record.has_ended, false)) record.expiry_s = 0;
 }
 
 int64_t NextSweep(const SessionRecord& record, uint32_t expiry_max_s) {

@@ -67,7 +67,9 @@ void MqttSession::OnStored(SessionStore::Outcome outcome) {
                                   : mqtt::Reason::kServerUnavailable;
   if (stage_ == Stage::kEnded) {
     if (outcome != Outcome::kNoAnswer) SendWill(true);
-    if (outcome == Outcome::kNoAnswer && store_.has_written() &&
+    const bool may_pass =
+        outcome == Outcome::kNoAnswer || (outcome == Outcome::kFull && has_ended_claim_);
+    if (may_pass && store_.has_written() &&
         account_.context().timers.now() < since_ms_ + kLastSaveMs) {
       presence_.Close();
       if (has_claimed_will()) ClaimWill(record(), *record().will, mqtt_limits::UnixMs());

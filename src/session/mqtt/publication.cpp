@@ -45,7 +45,9 @@ void StoreRetained(const Publication& message, std::string headers, StoreQueue& 
   if (fits(message.user)) mqtt::AddHeader("Nmqtt-RSource", message.user, headers);
   if (account.streams().allows_ttl())
     deletes ? mqtt::AddHeader("Nats-TTL", kDeletionTtl, headers) : AddTtl(headers);
-  writes.Add({.kind = message.qos > 0 ? StoreQueue::Kind::kRequired : StoreQueue::Kind::kOptional,
+  if (message.is_claimed_will) mqtt::AddHeader("Nats-Msg-Id", message.message_id, headers);
+  writes.Add({.kind = message.qos > 0 || message.is_claimed_will ? StoreQueue::Kind::kRequired
+                                                                 : StoreQueue::Kind::kOptional,
               .account = account.id(),
               .subject = std::string(mqtt::kRetainedPrefix).append(message.subject),
               .headers = std::move(headers),
@@ -225,7 +227,8 @@ void PublishWill(const mqtt::Will& will, StoreQueue& writes, bool delivers, bool
                      .user = will.user,
                      .server = will.server,
                      .delivers = delivers,
-                     .stores = stores},
+                     .stores = stores,
+                     .is_claimed_will = !will.id.empty()},
                     nullptr, writes);
 }
 

@@ -38,6 +38,7 @@ struct Publication {
   std::string_view server = {};      // the hash of the one that knows the user; empty: this one
   bool delivers = true;
   bool stores = true;
+  bool is_claimed_will = false;  // it is published again until all its copies are stored
 };
 
 /// With what Sparkplug adds. `publisher` is the client, if it can be slowed down.

@@ -223,7 +223,10 @@ void SessionStore::TakeOver(std::optional<mqtt::SessionRecord> before) {
   // The will of a connected client is its own server's to send. If that is gone, the device is
   // back before anybody has missed it.
   const bool has_left = before->disconnected_ms != 0 && before->disconnected_ms <= now_ms;
-  if (has_left && (!is_resumed_ || deadlines.will <= now_ms)) due_will_ = std::move(before->will);
+  // One that was claimed has probably been sent, and must not follow the device's next message.
+  if (has_left && before->will && before->will->id.empty() &&
+      (!is_resumed_ || deadlines.will <= now_ms))
+    due_will_ = std::move(before->will);
 }
 
 void SessionStore::OnWritten(const mqtt::ApiReply& reply) {

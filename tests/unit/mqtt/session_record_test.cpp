@@ -133,5 +133,18 @@ TEST(MqttSweep, ActsExactlyWhenItIsDue) {
   EXPECT_EQ(SweepsOf(0, 0, kNever, true), " save will clean 3601000 clean remove");
 }
 
+TEST(SessionRecord, AClaimedWillIsSweptWithItsIdWhenTheClaimHasRunOut) {
+  SessionRecord ended = {.origin = "o", .client_id = "c", .connection = "1", .has_ended = true};
+  ClaimWill(ended, {.subject = "gone", .qos = 1, .delay_s = 9, .id = "w1", .failures = 2}, 1000);
+  std::optional<SessionRecord> record = DecodeSessionRecord(Encode(ended));
+  ASSERT_TRUE(record);
+  EXPECT_FALSE(Sweep(*record, 999 + kWillClaimMs, true, kNever).saves);
+  const SweepPlan plan = Sweep(*record, 1000 + kWillClaimMs, true, kNever);
+  ASSERT_TRUE(plan.will);
+  EXPECT_EQ(plan.will->id, "w1");
+  EXPECT_EQ(plan.will->failures, 2U);
+  EXPECT_TRUE(record->has_ended);
+}
+
 }  // namespace
 }  // namespace martlet::mqtt
