@@ -243,7 +243,10 @@ void AnswerPerformed(Stream& stream, note::Request request) {
       ApiAnswer answer("stream_create");
       WriteStreamInfo(stream, answer.json(), true);
       if (!request.reply.empty())
-        stream.context().Send(message.account, request.reply, {}, answer.Finish());
+        stream.context().outbox.Send({.account = message.account,
+                                      .subject = request.reply,
+                                      .body = answer.Finish(),
+                                      .follows_interest = true});
       return;
     }
     const bool creates = type == "stream_create";

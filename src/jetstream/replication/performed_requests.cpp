@@ -54,7 +54,8 @@ void PerformedRequests::OnRequest(note::Request request) {
   const StreamKey key = {
       request.account,
       std::string(TargetOf({.subject = request.subject, .body = request.body}).name)};
-  if (IsAnswered(request)) return cluster_.receipts().Send({}, request.token);
+  if (IsAnswered(request)) return SendReceipt(key, request.token);
+  if (taken_.Find(request.token) != nullptr) return;
   const auto is_same = [&](const Waiting& one) { return one.request.token == request.token; };
   // An engine that an upgrade is about to close could answer, and then lose its receipt.
   if (request.token != 0 &&
@@ -81,9 +82,9 @@ std::vector<note::Request> PerformedRequests::Take(Context& turn, const StreamKe
     if (one.request.config_version > config_version || AwaitsReplyInterest(one)) return false;
     waiting_bytes_ -= one.request.bytes();
     if (IsAnswered(one.request)) return true;
-    if (one.request.token != 0) {
-      cluster_.receipts().Send(turn, key, one.request.token);  // for the other replicas
-      cluster_.receipts().Send(turn, {}, one.request.token);   // for the meta leader
+    if (const uint64_t token = one.request.token; token != 0) {
+      taken_.Touch(token, cluster_.engine().timers.now());
+      turn.outbox.Defer([this, key, token] { SendReceipt(key, token); });
     }
     requests.push_back(std::move(one.request));
     return true;
@@ -104,9 +105,19 @@ bool PerformedRequests::OwesAnswers() const {
 }
 
 void PerformedRequests::Drop(const StreamKey& key) {
-  const auto dropped = waiting_.extract(key);
-  if (!dropped) return;
-  for (const Waiting& one : dropped.mapped()) waiting_bytes_ -= one.request.bytes();
+  const auto found = waiting_.find(key);
+  if (found == waiting_.end()) return;
+  std::erase_if(found->second, [&](const Waiting& one) {
+    if (one.request.token == 0) waiting_bytes_ -= one.request.bytes();
+    return one.request.token == 0;
+  });
+  if (found->second.empty()) waiting_.erase(found);
+}
+
+void PerformedRequests::SendReceipt(const StreamKey& key, uint64_t token) {
+  cluster_.receipts().ledger().OnAnswered(token, cluster_.engine().timers.now());
+  cluster_.receipts().Send(key, token);  // for the other replicas
+  cluster_.receipts().Send({}, token);   // for the meta leader
 }
 
 void PerformedRequests::GiveUp(const StreamKey& key, note::Request request) {
@@ -118,17 +129,18 @@ void PerformedRequests::GiveUp(const StreamKey& key, note::Request request) {
     if (speaker == 0 && cluster_.servers().IsOnline(id)) speaker = id;
   }
   if (speaker != cluster_.self()) return;
-  if (request.token != 0)
-    cluster_.receipts().ledger().OnAnswered(request.token, cluster_.engine().timers.now());
+  if (request.token != 0) SendReceipt(key, request.token);
   cluster_.router().Refuse(std::move(request));
 }
 
 void PerformedRequests::Retry() {
   const uint64_t now = cluster_.engine().timers.now();
   Repeat();
+  taken_.Expire(now);
   for (auto& [key, all] : waiting_) {
     auto one = all.begin();
-    for (; one != all.end() && one->since + kTimeoutMs <= now; ++one) {
+    for (; one != all.end() && (one->since + kTimeoutMs <= now || IsAnswered(one->request));
+         ++one) {
       waiting_bytes_ -= one->request.bytes();
       GiveUp(key, std::move(one->request));
     }

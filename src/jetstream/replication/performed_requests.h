@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "jetstream/replication/notes.h"
+#include "jetstream/replication/recent_keys.h"
 
 namespace martlet::jetstream {
 
@@ -36,7 +37,7 @@ class PerformedRequests {
   bool Has(const StreamKey& key) const { return waiting_.contains(key); }
   /// Whether this server may have to answer any.
   bool OwesAnswers() const;
-  /// Another server leads.
+  /// Another server leads. Those for which it will send a receipt stay until then.
   void Drop(const StreamKey& key);
   /// See RequestRouter::Retry().
   void Retry();
@@ -61,13 +62,15 @@ class PerformedRequests {
   bool AwaitsReplyInterest(const Waiting& waiting) const;
   bool TakesRepeats(const Assignment& stream) const;
   void Repeat();
+  void SendReceipt(const StreamKey& key, uint64_t token);
   /// All replicas have it, and one of them says that it stays unanswered.
   void GiveUp(const StreamKey& key, note::Request request);
 
   Cluster& cluster_;
   std::map<StreamKey, std::vector<Waiting>> waiting_;
   size_t waiting_bytes_ = 0;
-  std::deque<Sent> sent_;  // by when they are due
+  RecentKeys taken_{kTimeoutMs};  // tokens, also while their answers wait for a commit
+  std::deque<Sent> sent_;         // by when they are due
   size_t sent_bytes_ = 0;
 };
 

@@ -34,6 +34,7 @@ void Receipts::Send(const StreamKey& key, uint64_t request) {
 void Receipts::OnReceipt(const note::Receipt& receipt) {
   for (const uint64_t request : receipt.requests)
     ledger_.OnAnswered(request, cluster_.engine().timers.now());
+  if (cluster_.performed().Has(receipt.key)) cluster_.WantRetry();
 }
 
 void Receipts::Flush() {

@@ -22,7 +22,8 @@ class Receipts {
   /// Whether this server can expect one for each request that another answers.
   bool are_complete() const;
 
-  /// `turn` has answered. The receipt leaves when the answer does; see note::Receipt for `key`.
+  /// `turn` has answered. The receipt leaves when the answer does, but the ledger has it at once,
+  /// for other copies in the same turn. See note::Receipt for `key`.
   void Send(Context& turn, StreamKey key, uint64_t request);
   /// At once, for one that this shard's ledger has already.
   void Send(const StreamKey& key, uint64_t request);

@@ -19,13 +19,13 @@ bool RequestLedger::IsAnswered(uint64_t key) const {
   return open != nullptr && *open <= 0;
 }
 
-void RequestLedger::Watch(uint64_t key, Watched watched, uint64_t now) {
+void RequestLedger::Watch(uint64_t key, Watched watched) {
   Unwatch(key);
   if (open_.Find(key) == nullptr || IsAnswered(key) ||
       watched_bytes_ + watched.request.bytes() > kWatchedBytesMax)
     return;
   watched_bytes_ += watched.request.bytes();
-  watched_.emplace(key, Entry{std::move(watched), ++watches_, now + kWatchedMs});
+  watched_.emplace(key, Entry{std::move(watched), ++watches_});
 }
 
 void RequestLedger::Unwatch(uint64_t key) {
@@ -46,7 +46,7 @@ std::vector<note::Request> RequestLedger::TakeOrphans(
   std::map<uint64_t, note::Request> by_number;
   for (auto next = watched_.begin(); next != watched_.end();) {
     auto& [key, entry] = *next++;
-    if (now < entry.until) {
+    if (now < entry.watched.since + kWatchedMs) {
       entry.orphan_since =
           is_orphan(entry.watched) ? std::min(entry.orphan_since, now) : UINT64_MAX;
       if (now < entry.orphan_since || now - entry.orphan_since < grace_ms) continue;

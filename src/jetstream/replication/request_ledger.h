@@ -31,6 +31,7 @@ class RequestLedger {
   struct Watched {
     note::Request request;
     ServerId leader = 0;  // to which it was left; 0: unknown
+    uint64_t since = 0;
   };
 
   void OnHeard(uint64_t key, uint64_t now);
@@ -38,7 +39,7 @@ class RequestLedger {
   bool IsAnswered(uint64_t key) const;
 
   /// Keeps a request until its answer.
-  void Watch(uint64_t key, Watched watched, uint64_t now);
+  void Watch(uint64_t key, Watched watched);
   void Unwatch(uint64_t key);
   void Unwatch(absl::FunctionRef<bool(const Watched&)> selects);
   /// Those for which `is_orphan` has held for `grace_ms`, in which a last receipt can arrive. In
@@ -50,7 +51,6 @@ class RequestLedger {
   struct Entry {
     Watched watched;
     uint64_t number = 0;
-    uint64_t until = 0;
     uint64_t orphan_since = UINT64_MAX;
   };
 

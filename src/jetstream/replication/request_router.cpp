@@ -23,6 +23,15 @@ uint64_t AssetKey(std::string_view account, std::string_view stream, std::string
   return base::HashBytes(consumer, base::HashBytes(stream, base::HashBytes(account, 0)));
 }
 
+int32_t BodyKey(const Incoming& message) {
+  return static_cast<int32_t>(base::HashBytes(message.body, 0));
+}
+
+bool HasNamedConsumer(const Context& turn, const RequestTarget& target) {
+  return turn.stream != nullptr &&
+         turn.stream->consumers().Find(std::string(target.consumer)) != nullptr;
+}
+
 bool IsForStreamShard(const RequestTarget& target) {
   return target.is_stream && target.scope != Scope::kChange;
 }
@@ -272,7 +281,13 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
   if (!account.enabled()) {
     RefuseRequest(context, message);
   } else if (is_for_stream || target.scope != Scope::kStream) {
+    if (target.type == "consumer_create" && HasNamedConsumer(context, target))
+      updated_.Touch(AssetKey(account.name(), target.name, target.consumer),
+                     context.engine.timers.now()) = BodyKey(message);
     PerformRequest(account, context, message);
+    const bool is_postponed =
+        !kept_.empty() && kept_.back().is_own && kept_.back().request.reply == message.reply;
+    if (is_postponed) return;
   } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
     // The deletion may have overtaken a request that the stream's leader has answered.
     if (WasDeleted(account, target.name, {}) && IsAnswered(account, message)) return;
@@ -333,16 +348,22 @@ void RequestRouter::Watch(const Account& account, const RequestTarget& target, S
     const auto stream = cluster_.state().Find({account.name(), std::string(target.name)});
     if (stream != nullptr && stream->peers.size() == 1) leader = stream->peers.front().server();
   }
-  cluster_.receipts().ledger().Watch(RequestKey(account, message),
-                                     {CopyOf(account, message), leader},
-                                     cluster_.engine().timers.now());
+  cluster_.receipts().ledger().Watch(
+      RequestKey(account, message),
+      {CopyOf(account, message), leader, cluster_.engine().timers.now()});
 }
 
 // A leader that is only silent may yet answer, unless it has been replaced.
-bool RequestRouter::IsOrphan(const note::Request& request, ServerId leader) const {
+bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
+  const auto& [request, leader, since] = watched;
   const Account* const account = cluster_.engine().find_account(request.account);
   if (account == nullptr) return false;
-  const Action action = Decide(*account, TargetOf(ViewOf(*account, request)), false).action;
+  const RequestTarget target = TargetOf(ViewOf(*account, request));
+  // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
+  if (target.scope == Scope::kStream && WasDeleted(*account, target.name, {}) &&
+      cluster_.engine().timers.now() < since + kKeepMs)
+    return false;
+  const Action action = Decide(*account, target, false).action;
   return action == Action::kPerform ||
          (action != Action::kLeave && leader != 0 && leader != cluster_.self() &&
           !cluster_.servers().IsReachable(leader));
@@ -365,37 +386,39 @@ bool RequestRouter::WasDeleted(const Account& account, std::string_view stream,
   return deleted_.Find(AssetKey(account.name(), stream, consumer)) != nullptr;
 }
 
-bool RequestRouter::MayRevive(const Account& account, const Context& turn,
-                              const Incoming& message) const {
+bool RequestRouter::MayBeOutdated(const Account& account, const Context& turn,
+                                  const Incoming& message) const {
   const RequestTarget target = TargetOf(message);
   if (target.type == "stream_create") {
     return WasDeleted(account, target.name, {}) &&
            cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
   }
-  return target.type == "consumer_create" && !target.consumer.empty() && turn.stream != nullptr &&
-         WasDeleted(account, target.name, target.consumer) &&
-         turn.stream->consumers().Find(std::string(target.consumer)) == nullptr;
+  if (target.type != "consumer_create") return false;
+  if (!HasNamedConsumer(turn, target))
+    return !target.consumer.empty() && WasDeleted(account, target.name, target.consumer);
+  const int32_t* const last = updated_.Find(AssetKey(account.name(), target.name, target.consumer));
+  return last != nullptr && *last != BodyKey(message);
 }
 
 void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse) {
   constexpr size_t kWaitsMax = 1024;
   if (system_waits_.size() >= kWaitsMax) return refuse(Strands::Current());
-  system_waits_.push_back({key, cluster_.engine().timers.now() + kKeepMs, std::move(refuse)});
+  system_waits_.push_back({key, cluster_.engine().timers.now() + kKeepMs,
+                           cluster_.receipts().are_complete(), std::move(refuse)});
 }
 
 void RequestRouter::Tick() {
   const uint64_t now = cluster_.engine().timers.now();
   RequestLedger& ledger = cluster_.receipts().ledger();
   deleted_.Expire(now);
-  const auto is_orphan = [this](const RequestLedger::Watched& one) {
-    return IsOrphan(one.request, one.leader);
-  };
+  updated_.Expire(now);
+  const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };
   for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan))
     Keep({std::move(request), now + kKeepMs});
   std::erase_if(system_waits_, [&](SystemWait& wait) {
     const MetaView meta = cluster_.shared_meta().view();
     if (ledger.IsAnswered(wait.key) || cluster_.meta().transfer().WasPerformed(wait.key) ||
-        (meta.leader != 0 && meta.leader != cluster_.self()))
+        (!wait.expects_receipt && meta.leader != 0 && meta.leader != cluster_.self()))
       return true;
     if (!meta.leads && now < wait.until) return false;
     cluster_.engine().strands->Of({}, kMetaStrand).Post(std::move(wait.refuse));
@@ -472,7 +495,7 @@ bool RequestRouter::Dispatch(Kept& kept) {
              request = std::move(kept.request)](Strand& turn) {
         const Incoming message = ViewOf(*account, request);
         if (!is_own && IsAnswered(*account, message)) return;
-        if (performs && (is_own || !MayRevive(*account, turn, message)))
+        if (performs && (is_own || !MayBeOutdated(*account, turn, message)))
           return Perform(*account, turn, message);
         AnswerWithoutLeader(*account, turn, message);
         SendReceipt(*account, turn, message);

@@ -11,7 +11,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/replication/notes.h"
-#include "jetstream/replication/recent_keys.h"
+#include "jetstream/replication/request_ledger.h"
 
 namespace martlet::jetstream {
 
@@ -63,7 +63,7 @@ class RequestRouter {
   void Retry();
   /// Takes over the requests that a lost leader has left unanswered.
   void Tick();
-  size_t kept() const { return kept_.size(); }
+  size_t kept() const { return kept_.size() + system_waits_.size(); }
 
   void OnRequest(note::Request request);
   /// For a request of the system account that has met no leader. Unless another server answers it,
@@ -98,6 +98,7 @@ class RequestRouter {
   struct SystemWait {
     uint64_t key = 0;
     uint64_t until = 0;
+    bool expects_receipt = false;
     std::function<void(Strand&)> refuse;
   };
   struct Heard {
@@ -124,10 +125,10 @@ class RequestRouter {
   void ForgetRecent(uint64_t up_to);
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
              const Incoming& message);
-  bool IsOrphan(const note::Request& request, ServerId leader) const;
+  bool IsOrphan(const RequestLedger::Watched& watched) const;
   bool WasDeleted(const Account& account, std::string_view stream, std::string_view consumer) const;
-  /// Whether it may be the late copy of a creation that has since been undone.
-  bool MayRevive(const Account& account, const Context& turn, const Incoming& message) const;
+  /// Whether it may be the late copy of a creation, from before a deletion or an update.
+  bool MayBeOutdated(const Account& account, const Context& turn, const Incoming& message) const;
   void SendReceipt(const Account& account, Context& turn, const Incoming& message);
   bool IsAnswered(const Account& account, const Incoming& message) const;
   /// False: it waits on.
@@ -138,7 +139,8 @@ class RequestRouter {
   size_t kept_bytes_ = 0;
   std::vector<SystemWait> system_waits_;
   RecentKeys deleted_{kDeletedMs};
-  std::deque<Kept> recent_;  // for the meta leader, and not performed here
+  RecentKeys updated_{kDeletedMs};  // consumers, with a hash of the last request
+  std::deque<Kept> recent_;         // for the meta leader, and not performed here
   size_t recent_bytes_ = 0;
   bool has_recent_streams_ = false;  // or a wave of creations would search itself
   MetaRequests::Term meta_term_;

@@ -481,7 +481,9 @@ TEST(Adoption, APowerCutAtAnyStepLosesNeitherMessagesNorPositions) {
     world.Pass(2000);
     ASSERT_EQ(world.Complaint(), "") << world.Ask("$JS.API.STREAM.INFO.S").body;
     holder.Kill(false);
-    world.Pass(3000);
+    // After a split vote that takes a second election.
+    ASSERT_TRUE(world.Await([&] { return world.LeaderOf("S") != nullptr; }, 6000)) << calls;
+    world.Pass(100);
     EXPECT_EQ(world.Ask("$JS.API.CONSUMER.MSG.NEXT.S.c").body, "two") << calls << "\n" << world.log;
     EXPECT_EQ(world.Ask("S", "four").Number("seq"), 4) << calls;
   }

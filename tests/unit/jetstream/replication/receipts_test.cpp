@@ -1,0 +1,149 @@
+// Requests to the API get one answer through the loss of a leader, and late copies do no harm.
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "cluster_world.h"
+#include "jetstream/replication/request_ledger.h"
+
+namespace martlet::jetstream {
+namespace {
+
+TEST(RequestLedger, EqualRequestsEachNeedAReceiptWhichMayComeFirst) {
+  RequestLedger ledger;
+  ledger.OnAnswered(1, 0);
+  ledger.OnHeard(1, 0);
+  EXPECT_TRUE(ledger.IsAnswered(1));
+  ledger.OnAnswered(1, 0);  // from a second server that has refused it
+  ledger.OnHeard(1, 0);
+  ledger.OnHeard(1, 0);
+  ledger.OnAnswered(1, 0);
+  EXPECT_FALSE(ledger.IsAnswered(1));
+  ledger.OnAnswered(1, 0);
+  EXPECT_TRUE(ledger.IsAnswered(1));
+  for (uint64_t key = 2; key < 2 + RecentKeys::kTouchesMax; ++key) ledger.OnHeard(key, 0);
+  EXPECT_FALSE(ledger.IsAnswered(1));
+}
+
+TEST(RequestLedger, OrphansComeOnceAndInOrderUnlessALastReceiptArrives) {
+  RequestLedger ledger;
+  const auto take = [&](uint64_t now) {
+    std::string subjects;
+    for (const note::Request& one : ledger.TakeOrphans(now, 50, [](const auto&) { return true; }))
+      subjects += one.subject;
+    return subjects;
+  };
+  for (const uint64_t key : {3, 2, 1}) {
+    ledger.OnHeard(key, 0);
+    ledger.Watch(key, {{.subject = std::to_string(key)}});
+  }
+  EXPECT_EQ(take(100), "");
+  ledger.OnAnswered(2, 120);
+  EXPECT_EQ(take(200), "31");
+  EXPECT_EQ(take(300), "");
+}
+
+// Three servers with the stream S.
+struct ReceiptWorld : ClusterWorld {
+  explicit ReceiptWorld(uint64_t seed) : ClusterWorld(seed, 3) {
+    EXPECT_TRUE(StartAll());
+    EXPECT_TRUE(
+        Ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","num_replicas":3})").Has("did_create"));
+    Pass(4000);
+  }
+
+  size_t Leader(bool of_meta) {
+    for (size_t i = 0; i < servers.size(); ++i) {
+      if (servers[i].is_up() &&
+          (of_meta ? servers[i].cluster().meta().leads() : &servers[i] == LeaderOf("S")))
+        return i;
+    }
+    ADD_FAILURE() << "no leader";
+    return 0;
+  }
+
+  /// The error codes of all answers that will come.
+  const std::vector<uint64_t>& Send(size_t via, const std::string& operation,
+                                    const std::string& body = {}) {
+    std::vector<uint64_t>& codes = answers.emplace_back();
+    const std::string inbox = "_INBOX.receipt" + std::to_string(answers.size());
+    Listen(via, inbox, [&codes](const auto& reply) { codes.push_back(reply->Number("err_code")); });
+    Publish(via, {.subject = "$JS.API." + operation, .reply = inbox, .body = body});
+    return codes;
+  }
+
+  std::deque<std::vector<uint64_t>> answers;
+};
+
+constexpr const char* kDurableOfS = R"({"stream_name":"S","config":{"durable_name":"c"}})";
+using Codes = std::vector<uint64_t>;
+
+TEST(Receipts, TheNextLeaderAnswersOnlyWhatAFrozenOneHasNot) {
+  for (const bool of_meta : {false, true}) {
+    ReceiptWorld world(1);
+    const size_t leader = world.Leader(of_meta);
+    const size_t via = (leader + 1) % 3;
+    const Codes& early = world.Send(via, of_meta ? "STREAM.NAMES" : "STREAM.INFO.S");
+    world.Pass(100);
+    EXPECT_EQ(world.Ask("S", "x").Number("seq"), 1);
+    world.servers[leader].PauseUntil(world.now() + 60'000);
+    const Codes& harmless = of_meta ? world.Send(via, "STREAM.CREATE.T", R"({"name":"T"})")
+                                    : world.Send(via, "CONSUMER.CREATE.S.c", kDurableOfS);
+    const Codes& harmful = world.Send(via, of_meta ? "STREAM.DELETE.S" : "STREAM.PURGE.S");
+    world.Pass(5000);
+    EXPECT_EQ(early, Codes{0}) << of_meta;
+    EXPECT_EQ(harmless, Codes{0}) << of_meta;
+    EXPECT_EQ(harmful, Codes{10008}) << of_meta;
+    EXPECT_EQ(world.servers[via].Find("S")->store().log()->state().messages, 1U);
+  }
+}
+
+TEST(Receipts, ACreationIsAnsweredAtWhicheverMomentItsLeaderIsKilled) {
+  for (uint64_t ms = 0; ms < 12; ++ms) {
+    ReceiptWorld world(ms);
+    const size_t leader = world.Leader(false);
+    const Codes& codes = world.Send((leader + 1) % 3, "CONSUMER.CREATE.S.c", kDurableOfS);
+    world.Pass(ms);
+    world.servers[leader].Kill(false);
+    world.Pass(5000);
+    ASSERT_FALSE(codes.empty()) << ms;
+    EXPECT_EQ(codes.front(), 0U) << ms;
+  }
+}
+
+TEST(Receipts, ALateCopyOfACreationDoesNotReviveWhatWasDeleted) {
+  for (const bool of_meta : {false, true}) {
+    ReceiptWorld world(2);
+    const size_t leader = world.Leader(of_meta);
+    const std::string name = of_meta ? "T" : "S.c";
+    const std::string kind = of_meta ? "$JS.API.STREAM." : "$JS.API.CONSUMER.";
+    const note::Request copy = {.account = "$G",
+                                .subject = kind + "CREATE." + name,
+                                .body = of_meta ? R"({"name":"T"})" : kDurableOfS};
+    EXPECT_FALSE(world.Ask(copy.subject, copy.body).Has("error"));
+    EXPECT_TRUE(world.Ask(kind + "DELETE." + name).Has("success"));
+    world.Pass(RequestLedger::kKeptMs + 1000);
+    world.servers[leader].cluster().router().OnRequest(copy);
+    world.Pass(2000);
+    EXPECT_TRUE(world.Ask(kind + "INFO." + name).Has("not found")) << of_meta;
+    EXPECT_TRUE(world.Ask(copy.subject, copy.body).Has("created")) << of_meta;
+  }
+}
+
+TEST(Receipts, ALateCopyOfACreationDoesNotUndoAnUpdate) {
+  ReceiptWorld world(3);
+  const note::Request copy = {
+      .account = "$G", .subject = "$JS.API.CONSUMER.CREATE.S.c", .body = kDurableOfS};
+  EXPECT_TRUE(world.Ask(copy.subject, copy.body).Has("created"));
+  EXPECT_TRUE(world
+                  .Ask(copy.subject,
+                       R"({"stream_name":"S","config":{"durable_name":"c","description":"newer"}})")
+                  .Has("newer"));
+  world.LeaderOf("S")->cluster().router().OnRequest(copy);
+  world.Pass(2000);
+  EXPECT_TRUE(world.Ask("$JS.API.CONSUMER.INFO.S.c").Has("newer"));
+}
+
+}  // namespace
+}  // namespace martlet::jetstream
