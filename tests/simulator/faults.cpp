@@ -117,7 +117,7 @@ class Fault {
 
   void SlowLinks() {
     Begin("slow links");
-    SetOnAllLinks(&Link::bytes_per_second, chance_.Spread(200'000, 2'000'000));
+    SetOnAllLinks(&Link::bytes_per_second, chance_.Spread(150'000, 1'000'000));
   }
 
   void SlowLink() {
@@ -251,6 +251,7 @@ void InjectSingleFailures(World& world, Chance& chance) {
         : world.failure == Failure::kSlowLinks
             ? &Fault::SlowLinks
             : chance.Pick({&Fault::Kill, &Fault::PowerCut, &Fault::Freeze, &Fault::Partition});
+    world.last_failure = Now();
     (Fault(world, chance, *world.victim).*kind)();
   }
 }

@@ -42,7 +42,7 @@ void CheckInterestEnds(World& world, Chance& chance) {
 
 // Pools and tables may stay larger than at the start, so it counts blocks as well as bytes.
 void CheckMemoryReturns(World& world, Chance& chance, const std::vector<HeapUse>& at_start) {
-  constexpr HeapUse kKept = {.blocks = 100'000, .bytes = 400 << 20};
+  constexpr HeapUse kKept = {.blocks = 3000, .bytes = 24 << 20};
   {
     NatsClient client(world, chance, "cleaner");
     const std::string names = JsonField(client.Retry("$JS.API.STREAM.NAMES", "").body, "streams");

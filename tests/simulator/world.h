@@ -92,6 +92,7 @@ struct World {
   /// For the operator's step-downs and scaling.
   std::vector<Stream> streams;
   Time first_failure = kNever;
+  Time last_failure = 0;  // of the victim
   Time calm_from = 0;
   Time busy_from = 0;
   Time busy_until = 0;

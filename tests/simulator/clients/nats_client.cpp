@@ -122,7 +122,9 @@ void NatsClient::OnTimeout(const std::string& subject, Time began) {
   const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
   const bool needs_no_leader = subject == "PING" || (subject.starts_with("$JS.API.") &&
                                                      !subject.starts_with("$JS.API.DIRECT."));
-  if (world_.IsCalmSince(began) || (needs_no_leader && world_.IsSpared(connection_.node())))
+  // An earlier answer may be lost with its server, although the others have its receipt.
+  if (world_.IsCalmSince(began) ||
+      (needs_no_leader && began > world_.last_failure && world_.IsSpared(connection_.node())))
     Fail("no answer", Label() + " " + text);
   Trace(Label(), "no answer to " + text);
 }

@@ -43,6 +43,12 @@ size_t last_use = 0;
 // Four classes for each power of two, from 64 bytes on.
 size_t BytesOf(uint32_t size_class) { return size_t{4 + size_class % 4} << (4 + size_class / 4); }
 
+// Not the large ring of a FrameLane, which stays once a frame has needed it.
+int64_t CountedBytes(uint32_t size_class) {
+  const auto bytes = static_cast<int64_t>(BytesOf(size_class));
+  return bytes < int64_t{16} << 20 ? bytes : 0;
+}
+
 uint32_t ClassOf(size_t bytes) {
   auto size_class = static_cast<uint32_t>(4 * std::bit_width(bytes >> 7U));
   while (BytesOf(size_class) < bytes) ++size_class;
@@ -74,7 +80,7 @@ void* Allocate(size_t bytes, size_t alignment) {
   const ThreadGroup* const group = KernelScope::depth == 0 ? CurrentGroup() : nullptr;
   HeapUse* const use = group == nullptr ? uses.data() : group->heap_use;
   ++use->blocks;
-  use->bytes += static_cast<int64_t>(BytesOf(size_class));
+  use->bytes += CountedBytes(size_class);
   reinterpret_cast<Header*>(memory)[-1] = {block, static_cast<uint16_t>(size_class),
                                            static_cast<uint16_t>(use - uses.data()), kInUse};
   return std::memset(memory, 0xCD, std::min(bytes, kPoisonedBytes));
@@ -85,7 +91,7 @@ void Free(void* memory) {
   const Header header = static_cast<Header*>(memory)[-1];
   CHECK(header.state == kInUse);
   --uses[header.owner].blocks;
-  uses[header.owner].bytes -= static_cast<int64_t>(BytesOf(header.size_class));
+  uses[header.owner].bytes -= CountedBytes(header.size_class);
   std::memset(header.block, 0xDD, std::min(BytesOf(header.size_class), kPoisonedBytes));
   reinterpret_cast<Header*>(header.block)->block = free_blocks[header.size_class];
   free_blocks[header.size_class] = header.block;

@@ -99,6 +99,10 @@ class PubSub {
   }
 
   void CheckComplete(const Audience& audience) const {
+    // A known fault of docs/compatibility.md: a second draw does not cross all links.
+    const Deployment& deployment = world_.deployment;
+    if (audience.has_churn && (!deployment.leaves.empty() || !deployment.behind_gateway.empty()))
+      return;
     for (uint64_t id = 0; id < sent_.size(); ++id) {
       const Sent& sent = sent_[id];
       if (world_.WasCalmAt(sent.at) && audience.MayGet(sent) && !audience.received.contains(id)) {

@@ -29,7 +29,8 @@ class StreamWorkload {
       workers.Start([=, this](Chance& own) { Work(own, absl::StrCat("worker", left)); });
     }
     if (retention_ == "limits") workers.Start([this](Chance& own) { Watch(own); });
-    if (has_copy_) workers.Start([this](Chance& own) { Get(own); });
+    for (int left = has_copy_ ? 3 : 0; left > 0; --left)
+      workers.Start([=, this](Chance& own) { Get(own, absl::StrCat("getter", left)); });
     writers.JoinAll();
     written_at_ = Now();
     workers.JoinAll();
@@ -139,8 +140,8 @@ class StreamWorkload {
   }
 
   // A mirror answers too, and may be behind.
-  void Get(Chance& chance) {
-    for (NatsClient client(world_, chance, "getter"); world_.is_running(); client.Think()) {
+  void Get(Chance& chance, const std::string& name) {
+    for (NatsClient client(world_, chance, name); world_.is_running(); client.Think()) {
       const std::optional<Message> got =
           client.Request("$JS.API.DIRECT.GET.LOG.log.writer1", "", {404});
       if (got && got->Error() == 0) Observe(ToNumber(got->Header("Nats-Sequence")), got->Id());
