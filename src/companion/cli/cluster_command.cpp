@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "companion/cli/inbox.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
 #include "companion/cli/session.h"
@@ -26,11 +27,10 @@ class SystemConnection final : public rollout::Api {
 
   absl::Status Connect() {
     if (session_ != nullptr && session_->lost().ok()) return absl::OkStatus();
-    auto session = Session::Open(flags_, Session::WhenLost::kFail);
+    inbox_ = Inbox();  // no request outlives its connection
+    auto session = inbox_.Connect(flags_);
     if (!session.ok()) return session.status();
     session_ = *std::move(session);
-    inbox_ = session_->NewInbox() + ".";
-    session_->Subscribe(inbox_ + "*", "");
     return absl::OkStatus();
   }
 
@@ -44,7 +44,7 @@ class SystemConnection final : public rollout::Api {
     if (const absl::Status status = Connect(); !status.ok()) return Temporary(status);
     std::vector<std::string> replies;
     for (const rollout::Request& request : requests) {
-      replies.push_back(request.has_reply ? inbox_ + std::to_string(++number_) : "");
+      replies.push_back(request.has_reply ? inbox_.NewSubject() : "");
       absl::Status sent = session_->Publish(request.subject, replies.back(), {}, request.body);
       if (!sent.ok()) return sent;
     }
@@ -91,8 +91,7 @@ class SystemConnection final : public rollout::Api {
 
   const ConnectionFlags& flags_;
   std::unique_ptr<Session> session_;
-  std::string inbox_;    // with its last dot
-  uint64_t number_ = 0;  // of the last request
+  Inbox inbox_;
 };
 
 absl::StatusOr<int> RunClusterUpgrade(rollout::RolloutOptions options,

@@ -1,7 +1,6 @@
 #include "companion/cli/migrate_api.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ctime>
 #include <numeric>
 
@@ -9,33 +8,21 @@
 #include "companion/cli/interrupt.h"
 
 namespace martlet::cli {
-namespace {
-
-bool IsNoResponders(const Received& reply) {
-  return reply.payload.empty() && FindHeader(reply.headers, "Status") == "503";
-}
-
-absl::Status NoResponders() {
-  return absl::UnavailableError("no responders; is JetStream enabled for this account?");
-}
-
-}  // namespace
 
 absl::Status MigrateApi::Connect() {
   if (session_ != nullptr && session_->lost().ok()) return absl::OkStatus();
-  auto session = Session::Open(flags_, Session::WhenLost::kFail);
-  if (!session.ok()) return session.status();
-  Adopt(*std::move(session));
-  return session_->Flush();
+  const absl::Status replaced = ReplaceSession();
+  return replaced.ok() ? session_->Flush() : replaced;
 }
 
-void MigrateApi::Adopt(std::unique_ptr<Session> session) {
-  session_ = std::move(session);
+absl::Status MigrateApi::ReplaceSession() {
+  auto session = inbox_.Connect(flags_);
+  if (!session.ok()) return session.status();
+  session_ = *std::move(session);
   exact_sid_ = 0;
   const int64_t max_payload = session_->connection().server().max_payload;
   max_payload_ = max_payload > 0 ? static_cast<uint64_t>(max_payload) : UINT64_MAX;
-  if (inbox_.empty()) inbox_ = session_->NewInbox() + ".";
-  session_->Subscribe(inbox_ + "*", "");
+  return absl::OkStatus();
 }
 
 std::optional<Received> MigrateApi::NextAnswer(uint64_t deadline_ns) {
@@ -52,9 +39,7 @@ absl::Status MigrateApi::WhySilent() {
   if (absl::IsPermissionDenied(flushed)) return flushed;
   if (flushed.ok()) return absl::UnavailableError("no answer");
   // Another server may be alive.
-  if (auto other = Session::Open(flags_, Session::WhenLost::kFail); other.ok()) {
-    Adopt(*std::move(other));
-  }
+  ReplaceSession().IgnoreError();
   return absl::UnavailableError(flushed.message());
 }
 
@@ -65,27 +50,25 @@ absl::Status MigrateApi::AskSome(const std::vector<migrate::Request>& requests,
   if (absl::Status connected = Connect(); !connected.ok()) {
     return Interrupted() ? connected : absl::UnavailableError(connected.message());
   }
-  const uint64_t first = std::exchange(number_, number_ + open.size());
+  const uint64_t first = inbox_.Reserve(open.size());
   std::vector<bool> is_answered(open.size());
   for (size_t sent = 0, answered = 0; answered < open.size();) {
     for (; sent < open.size() && sent - answered < window; ++sent) {
       const migrate::Request& request = requests[open[sent]];
-      const absl::Status status = session_->Publish(
-          "$JS.API." + request.verb, inbox_ + std::to_string(first + sent), {}, request.body);
+      const absl::Status status = session_->Publish("$JS.API." + request.verb,
+                                                    inbox_.Subject(first + sent), {}, request.body);
       if (!status.ok()) return status;
     }
     const std::optional<Received> reply = NextAnswer(DeadlineIn(flags_.timeout));
     if (!reply) return WhySilent();
-    const std::string& subject = reply->subject;
-    uint64_t number = 0;
-    std::from_chars(subject.data() + std::min(inbox_.size(), subject.size()),
-                    subject.data() + subject.size(), number);
+    const uint64_t number = inbox_.NumberOf(*reply);
     // Late, or a second one from another leader.
     if (number < first || number - first >= sent || is_answered[number - first]) continue;
     is_answered[number - first] = true;
     ++answered;
-    answers[open[number - first]] = IsNoResponders(*reply) ? migrate::Answer{NoResponders()}
-                                                           : migrate::ReadAnswer(reply->payload);
+    answers[open[number - first]] = IsNoResponders(*reply)
+                                        ? migrate::Answer{NoJetStreamResponders()}
+                                        : migrate::ReadAnswer(reply->payload);
   }
   return absl::OkStatus();
 }
@@ -120,7 +103,7 @@ std::vector<migrate::Answer> MigrateApi::AskAll(const std::vector<migrate::Reque
 }
 
 absl::StatusOr<std::string> MigrateApi::AskOnce(const std::string& subject, std::string_view body) {
-  const std::string inbox = inbox_ + std::to_string(number_++);
+  const std::string inbox = inbox_.NewSubject();
   absl::Status status = session_->Publish(subject, inbox, {}, body);
   // The end of a restore waits for the replicas.
   const uint64_t deadline_ns = DeadlineIn(body.empty() ? wait_ : flags_.timeout);
@@ -130,7 +113,7 @@ absl::StatusOr<std::string> MigrateApi::AskOnce(const std::string& subject, std:
       status = WhySilent();
     } else if (reply->subject == inbox) {
       if (!IsNoResponders(*reply)) return std::move(reply->payload);
-      status = NoResponders();
+      status = NoJetStreamResponders();
     }
   }
   return migrate::Within(side_, status);
@@ -139,7 +122,7 @@ absl::StatusOr<std::string> MigrateApi::AskOnce(const std::string& subject, std:
 std::string MigrateApi::Listen(bool is_exact) {
   heard_.clear();
   session_->Unsubscribe(exact_sid_, 0);
-  listening_ = inbox_ + std::to_string(number_++) + (is_exact ? ".exact" : "");
+  listening_ = inbox_.NewSubject() + (is_exact ? ".exact" : "");
   exact_sid_ = is_exact ? session_->Subscribe(listening_, "") : 0;
   return listening_;
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "companion/cli/connection_flags.h"
+#include "companion/cli/inbox.h"
 #include "companion/cli/session.h"
 #include "companion/migrate/api.h"
 
@@ -41,14 +42,13 @@ class MigrateApi final : public migrate::Api {
                        std::vector<migrate::Answer>& answers);
   std::optional<Received> NextAnswer(uint64_t deadline_ns);
   absl::Status WhySilent();
-  void Adopt(std::unique_ptr<Session> session);
+  absl::Status ReplaceSession();
 
   const std::string side_;
   const ConnectionFlags flags_;
   const std::chrono::nanoseconds wait_;
   std::unique_ptr<Session> session_;
-  std::string inbox_;    // with its last dot
-  uint64_t number_ = 0;  // the next subject in the inbox
+  Inbox inbox_;
   uint64_t max_payload_ = UINT64_MAX;
   std::string listening_;
   uint64_t exact_sid_ = 0;      // 0: none

@@ -1,7 +1,6 @@
 #include "companion/cli/redrive_api.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <thread>
 
@@ -19,10 +18,8 @@ void RedriveApi::Exchange::Settle(size_t index, redrive::Answer answer) {
 
 absl::Status RedriveApi::Connect() {
   if (session_ != nullptr) return absl::OkStatus();
-  auto session = Session::Open(flags_, Session::WhenLost::kFail);
+  auto session = inbox_.Connect(flags_);
   if (!session.ok()) return session.status();
-  if (inbox_.empty()) inbox_ = (*session)->NewInbox() + ".";
-  (*session)->Subscribe(inbox_ + "*", "");
   if (absl::Status subscribed = (*session)->Flush(); !subscribed.ok()) return subscribed;
   session_ = *std::move(session);
   max_payload_ = session_->connection().server().max_payload;
@@ -39,7 +36,7 @@ bool RedriveApi::IsInterrupted() {
 
 std::vector<redrive::Answer> RedriveApi::AskAll(const std::vector<redrive::Request>& requests) {
   const size_t count = requests.size();
-  Exchange exchange = {requests, std::exchange(number_, number_ + count),
+  Exchange exchange = {requests, inbox_.Reserve(count),
                        std::vector<redrive::Answer>(count, {absl::UnavailableError("no answer")}),
                        std::vector<bool>(count)};
   if (std::ranges::any_of(requests, &redrive::Request::is_message)) {
@@ -75,7 +72,7 @@ absl::Status RedriveApi::Attempt(Exchange& exchange, size_t window) {
   for (size_t i = 0; i < exchange.requests.size(); ++i) {
     if (!exchange.IsOpen(i)) continue;
     const redrive::Request& request = exchange.requests[i];
-    const std::string reply = inbox_ + std::to_string(exchange.first_number + i);
+    const std::string reply = inbox_.Subject(exchange.first_number + i);
     const absl::Status sent =
         session_->PublishBlock(request.subject, reply, request.headers, request.body);
     if (!sent.ok()) {
@@ -127,10 +124,7 @@ absl::Status RedriveApi::Await(Exchange& exchange) {
 
 void RedriveApi::Take(const Received& reply, Exchange& exchange) {
   constexpr size_t kFurtherMax = 16;
-  const std::string& subject = reply.subject;
-  uint64_t number = UINT64_MAX;
-  std::from_chars(subject.data() + std::min(inbox_.size(), subject.size()),
-                  subject.data() + subject.size(), number);
+  const uint64_t number = inbox_.NumberOf(reply);
   const uint64_t index = number - exchange.first_number;
   const bool is_present = index < exchange.requests.size();  // else of an earlier exchange
   if (const uint64_t message = number - first_message_;
@@ -140,9 +134,8 @@ void RedriveApi::Take(const Received& reply, Exchange& exchange) {
       further_[message].push_back(*std::move(answer));
   }
   if (!is_present) return;
-  if (reply.payload.empty() && FindHeader(reply.headers, "Status") == "503") {
-    exchange.Settle(
-        index, {absl::UnavailableError("no responders; is JetStream enabled for this account?")});
+  if (IsNoResponders(reply)) {
+    exchange.Settle(index, {NoJetStreamResponders()});
   } else if (std::optional<redrive::Answer> answer = redrive::ReadAnswer(reply.payload)) {
     exchange.Settle(index, *std::move(answer));
   }

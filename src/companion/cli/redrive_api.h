@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "companion/cli/connection_flags.h"
+#include "companion/cli/inbox.h"
 #include "companion/cli/session.h"
 #include "companion/redrive/api.h"
 
@@ -53,8 +54,7 @@ class RedriveApi final : public redrive::Api {
   const ConnectionFlags flags_;
   const std::chrono::nanoseconds wait_;
   std::unique_ptr<Session> session_;
-  std::string inbox_;           // with its last dot
-  uint64_t number_ = 0;         // the next subject in the inbox
+  Inbox inbox_;
   uint64_t first_message_ = 0;  // the subject of the first of `further_`
   std::vector<std::vector<redrive::Answer>> further_;
   int64_t max_payload_ = 0;

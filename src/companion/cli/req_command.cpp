@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "companion/cli/inbox.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
 #include "companion/cli/message_source.h"
@@ -25,10 +26,6 @@ struct ReqFlags {
   std::chrono::nanoseconds reply_timeout = std::chrono::milliseconds(300);
   std::string translate;
 };
-
-bool SaysNoResponders(const Received& reply) {
-  return reply.payload.empty() && FindHeader(reply.headers, "Status") == "503";
-}
 
 void PrintReply(const Received& reply, std::chrono::nanoseconds rtt, const ReqFlags& flags) {
   if (!flags.raw) {
@@ -57,7 +54,7 @@ Answer TakeReplies(Session& session, uint64_t sid, const ReqFlags& flags) {
       return Answer::kGoOn;
     }
     if (reply->sid != sid) continue;  // too late for the request before
-    if (SaysNoResponders(*reply)) {
+    if (IsNoResponders(*reply)) {
       Log("No responders are available");
       return Answer::kStop;
     }

@@ -7,21 +7,18 @@ namespace martlet::cli {
 
 Requests::Requests(Session& session, std::string_view domain)
     : session_(session),
-      inbox_(session.NewInbox() + "."),
       api_(domain.empty() ? "$JS.API." : "$JS." + std::string(domain) + ".API.") {
-  session_.Subscribe(inbox_ + "*", "");
+  inbox_.Subscribe(session_);
 }
 
 absl::StatusOr<Received> Requests::Ask(std::string_view subject, const std::vector<Header>& headers,
                                        std::string_view body) {
-  const std::string inbox = inbox_ + std::to_string(++number_);
+  const std::string inbox = inbox_.NewSubject();
   if (absl::Status sent = session_.Publish(subject, inbox, headers, body); !sent.ok()) return sent;
   const uint64_t deadline_ns = DeadlineIn(session_.timeout());
   while (std::optional<Received> reply = session_.Next(deadline_ns)) {
     if (reply->subject != inbox) continue;  // too late for a request before
-    if (!reply->payload.empty() || FindHeader(reply->headers, "Status") != "503") {
-      return *std::move(reply);
-    }
+    if (!IsNoResponders(*reply)) return *std::move(reply);
     return absl::UnavailableError("no responders available for request");
   }
   if (Interrupted()) return absl::CancelledError("interrupted");

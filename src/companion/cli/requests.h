@@ -1,7 +1,6 @@
 // Requests with one answer each, and those to the JetStream API.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +8,7 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
+#include "companion/cli/inbox.h"
 #include "companion/cli/session.h"
 #include "companion/client/jetstream_answers.h"
 
@@ -38,9 +38,8 @@ class Requests {
 
  private:
   Session& session_;
-  const std::string inbox_;
+  Inbox inbox_;
   const std::string api_;  // "$JS.API."
-  uint64_t number_ = 0;    // of the last request
 };
 
 }  // namespace martlet::cli
