@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/go_parse.h"
 
 namespace martlet::client {
 namespace {
@@ -27,9 +28,7 @@ absl::Status Members::Add(const std::string& prefix, std::string_view text, size
   const auto kind = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
     std::string path = prefix + std::string(name);
     if (value.kind == json::Kind::kObject && depth + 1 < kDepth) objects.push_back(path);
-    members_.insert_or_assign(
-        std::move(path),
-        Member{.kind = value.kind, .boolean = value.boolean, .text = std::string(value.text)});
+    members_.insert_or_assign(std::move(path), MemberOf(value));
   });
   if (!kind.ok()) return kind.status();
   if (*kind != json::Kind::kObject) return NoAnswerOf("an object");
@@ -37,42 +36,41 @@ absl::Status Members::Add(const std::string& prefix, std::string_view text, size
   std::sort(objects.begin(), objects.end());
   objects.erase(std::unique(objects.begin(), objects.end()), objects.end());
   for (const std::string& path : objects) {
-    const Member* const object = Find(path);
-    if (object->kind != json::Kind::kObject) continue;
-    const std::string inner = object->text;  // a member named "a.b" may replace it
+    const std::string inner(Json(path));  // a member named "a.b" may replace it
+    if (!inner.starts_with('{')) continue;
     if (absl::Status added = Add(path + ".", inner, depth + 1); !added.ok()) return added;
   }
   return absl::OkStatus();
 }
 
-const Members::Member* Members::Find(std::string_view path) const {
-  const auto found = members_.find(path);
-  return found == members_.end() ? nullptr : &found->second;
+Members::Member Members::MemberOf(const json::Value& value) {
+  if (value.kind == json::Kind::kNull) return {false, "null"};
+  if (value.kind == json::Kind::kBool) return {false, value.boolean ? "true" : "false"};
+  return {value.kind == json::Kind::kString, std::string(value.text)};
 }
 
 std::string_view Members::Text(std::string_view path) const {
-  const Member* const member = Find(path);
-  return member != nullptr && member->kind == json::Kind::kString ? std::string_view(member->text)
-                                                                  : std::string_view();
+  const auto found = members_.find(path);
+  if (found == members_.end() || !found->second.is_string) return {};
+  return found->second.text;
+}
+
+std::string_view Members::Json(std::string_view path) const {
+  const auto found = members_.find(path);
+  if (found == members_.end() || found->second.is_string) return {};
+  return found->second.text;
 }
 
 int64_t Members::Number(std::string_view path, int64_t otherwise) const {
-  const Member* const member = Find(path);
-  if (member == nullptr) return otherwise;
-  return json::Value{.kind = member->kind, .text = member->text}.AsInt().value_or(otherwise);
-}
-
-bool Members::IsTrue(std::string_view path) const {
-  const Member* const member = Find(path);
-  return member != nullptr && member->kind == json::Kind::kBool && member->boolean;
+  return base::ParseGoInt(Json(path)).value_or(otherwise);
 }
 
 std::vector<std::string> Members::List(std::string_view path) const {
   std::vector<std::string> elements;
-  const Member* const member = Find(path);
-  if (member == nullptr || member->kind != json::Kind::kArray) return elements;
+  const std::string_view array = Json(path);
+  if (array.empty()) return elements;
   // It was checked with the object around it.
-  (void)json::ReadArray(member->text,
+  (void)json::ReadArray(array,
                         [&](const json::Value& value) { elements.emplace_back(value.text); });
   return elements;
 }

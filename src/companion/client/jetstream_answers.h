@@ -26,25 +26,28 @@ class Members {
   /// Errors: `text` is not one JSON object.
   static absl::StatusOr<Members> Read(std::string_view text);
 
-  bool Has(std::string_view path) const { return Find(path) != nullptr; }
+  bool Has(std::string_view path) const { return members_.contains(path); }
   /// A string, decoded, or an empty text.
   std::string_view Text(std::string_view path) const;
   /// A whole number that fits, or `otherwise`.
   int64_t Number(std::string_view path, int64_t otherwise = 0) const;
-  bool IsTrue(std::string_view path) const;
+  bool IsTrue(std::string_view path) const { return Json(path) == "true"; }
   /// The elements of an array: strings decoded, all others as written.
   std::vector<std::string> List(std::string_view path) const;
 
- private:
+ protected:
   struct Member {
-    json::Kind kind = json::Kind::kNull;
-    bool boolean = false;
-    std::string text;
+    bool is_string = false;
+    std::string text;  // a string decoded, all else as JSON
   };
-  const Member* Find(std::string_view path) const;
-  absl::Status Add(const std::string& prefix, std::string_view text, size_t depth);
+  static Member MemberOf(const json::Value& value);
+  /// Empty for a string and for a missing member.
+  std::string_view Json(std::string_view path) const;
 
   std::map<std::string, Member, std::less<>> members_;
+
+ private:
+  absl::Status Add(const std::string& prefix, std::string_view text, size_t depth);
 };
 
 /// Reads an answer of the API. Its `error` becomes a status: "stream not found (10059)".

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/go_parse.h"
 #include "json/reader.h"
 #include "json/writer.h"
 
@@ -11,46 +10,20 @@ namespace martlet::migrate {
 std::optional<JsonObject> JsonObject::Read(std::string_view text) {
   JsonObject object;
   const auto kind = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
-    if (value.kind == json::Kind::kString) {
-      object.SetText(name, value.text);
-    } else if (value.kind == json::Kind::kBool) {
-      object.SetJson(name, value.boolean ? "true" : "false");
-    } else if (value.kind != json::Kind::kNull) {
-      object.SetJson(name, std::string(value.text));
-    }
+    if (value.kind != json::Kind::kNull) object.members_[std::string(name)] = MemberOf(value);
   });
   if (!kind.ok() || *kind != json::Kind::kObject) return std::nullopt;
   return object;
 }
 
-std::string_view JsonObject::Text(std::string_view name) const {
-  const auto found = members_.find(name);
-  if (found == members_.end() || !found->second.is_string) return {};
-  return found->second.text;
-}
-
-std::string_view JsonObject::Json(std::string_view name) const {
-  const auto found = members_.find(name);
-  if (found == members_.end() || found->second.is_string) return {};
-  return found->second.text;
-}
-
 std::optional<uint64_t> JsonObject::Count(std::string_view name) const {
-  const std::optional<int64_t> number = base::ParseGoInt(Json(name));
-  if (!number || *number < 0) return std::nullopt;
-  return static_cast<uint64_t>(*number);
+  const int64_t number = Number(name, -1);
+  if (number < 0) return std::nullopt;
+  return static_cast<uint64_t>(number);
 }
 
 JsonObject JsonObject::Object(std::string_view name) const {
   return Has(name) ? Read(Json(name)).value_or(JsonObject()) : JsonObject();
-}
-
-std::vector<std::string> JsonObject::List(std::string_view name) const {
-  std::vector<std::string> list;
-  if (!Has(name)) return list;
-  // Read() has checked the syntax.
-  (void)json::ReadArray(Json(name), [&](const json::Value& one) { list.emplace_back(one.text); });
-  return list;
 }
 
 void JsonObject::SetText(std::string_view name, std::string_view text) {
