@@ -29,6 +29,5 @@ if get_option('companion') and get_option('tests')
     depends: [floor_relay, martlet_cli], suite: ['integration', 'rotated'])
 endif
 
-subdir('peers')
 subdir('shards')
 subdir('soak')
