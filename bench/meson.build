@@ -28,6 +28,11 @@ if get_option('companion') and get_option('tests')
     env: {'FLOOR_RELAY': floor_relay.full_path(), 'MARTLET': martlet_cli.full_path()},
     depends: [floor_relay, martlet_cli], suite: ['integration', 'rotated'])
 endif
+if get_option('tests')
+  test('bench-driver', python3,
+    args: pytest + [files('../tests/integration/test_bench_driver.py')],
+    suite: ['integration', 'rotated'])
+endif
 
 subdir('shards')
 subdir('soak')

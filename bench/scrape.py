@@ -11,6 +11,7 @@ import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
 sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration/storage")]
+from driver import cpu_seconds, print_header, print_row
 from server_process import Server
 from store_client import StoreClient
 
@@ -56,19 +57,19 @@ def main() -> None:
         add_consumers(stack.enter_context(StoreClient(server.port)), args.consumers)
         for number in range(args.connections):
             stack.enter_context(connect(server.port, number))
-        clock = ~server.pid << 3 | 2  # what clock_getcpuclockid(3) returns
-        print("| Page | CPU, median | CPU, worst | Size |\n|---|---|---|---|")
+        print_header("Page", "CPU, median", "CPU, worst", "Size")
         for page in PAGES:
             costs, size = [], 0
             for _ in range(args.rounds):
                 time.sleep(0.2)
-                before = time.clock_gettime(clock)
+                before = cpu_seconds([server])
                 reply = server.get(page)
-                costs.append((time.clock_gettime(clock) - before) * 1000)
+                costs.append((cpu_seconds([server]) - before) * 1000)
                 if reply.status != 200:
                     raise RuntimeError(f"{page}: {reply.status} {reply.body}")
                 size = len(reply.body)
-            print(f"| `{page}` | {statistics.median(costs):.0f} ms | {max(costs):.0f} ms | {size / 2**20:.2f} MiB |")
+            print_row(f"`{page}`", f"{statistics.median(costs):.0f} ms", f"{max(costs):.0f} ms",
+                      f"{size / 2**20:.2f} MiB")
 
 
 if __name__ == "__main__":

@@ -21,9 +21,10 @@ from collections.abc import Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in
-                ("bench/leaves", "tests", "tests/integration", "tests/integration/tls")]
+                ("bench", "bench/leaves", "tests", "tests/integration", "tests/integration/tls")]
+from driver import Figures, orders, print_comparison
 from harness import Client, wait_for
-from leaf_bench import Figures, nanoseconds_each, print_table
+from leaf_bench import nanoseconds_each
 from server_process import Server, free_port, reference_server
 from tcp_relay import Relay
 from tls_pki import Cert, authority, pair, trusting
@@ -125,10 +126,10 @@ def main() -> None:
         parser.error("nats-server is missing: run tools/install-interop")
     issuer = authority()
     tls = f"tls {{{pair(Cert(issuer))}, {trusting(issuer)}}}"
-    rounds = [one_round(commands[::-1] if number % 2 else commands, args, tls) for number in range(args.rounds)]
+    rounds = [one_round(order, args, tls) for order in orders(commands, args.rounds)]
     if not rounds[0][commands[0]]:
         parser.error("--only matches no row")
-    print_table({command: [one[command] for one in rounds] for command in commands})
+    print_comparison(commands, [[one[command] for one in rounds] for command in commands])
 
 
 if __name__ == "__main__":

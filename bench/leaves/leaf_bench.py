@@ -15,15 +15,15 @@ import json
 import pathlib
 import selectors
 import socket
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "transcripts")]
+sys.path[:0] = [str(TESTS.parent / "bench"), str(TESTS), str(TESTS / "transcripts")]
 import s2_framing
+from driver import Figures, cpu_seconds, print_comparison, run_rounds
 from server_process import PATIENCE_SECONDS, Server, reference_server
 
 COMPRESSIONS = {"default compression": "", "compression off": "compression: off"}
@@ -32,7 +32,6 @@ STANDING_INTEREST = ("$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ
                      "$SYS.REQ.USER.INFO")
 # Beyond the first PING of a link, after which the servers may choose another level of compression.
 SETTLE_SECONDS = 3
-Figures = dict[str, float]
 
 
 def hub(command: str, settings: str) -> Server:
@@ -51,9 +50,6 @@ def linked(command: str, compression: str) -> Iterator[tuple[Server, Server]]:
 
 
 def nanoseconds_each(martlet: str, source: Server, target: Server, messages: int, load: str = "pubsub") -> float:
-    def cpu() -> int:
-        return sum(time.clock_gettime_ns(~server.pid << 3 | 2) for server in (source, target))  # clock_getcpuclockid(3)
-
     def send(count: int) -> int:
         done = subprocess.run(
             [martlet, "bench", *load.split(), "-s", f"127.0.0.1:{target.port}", "--publish-to",
@@ -68,9 +64,9 @@ def nanoseconds_each(martlet: str, source: Server, target: Server, messages: int
         return count
 
     send(max(messages // 10, 1))
-    before = cpu()
+    before = cpu_seconds([source, target])
     count = send(messages)
-    return (cpu() - before) / count
+    return (cpu_seconds([source, target]) - before) * 1e9 / count
 
 
 def traffic(command: str, martlet: str, messages: int) -> Figures:
@@ -150,15 +146,6 @@ def idle(command: str, links: int, name: str, compression: str) -> Figures:
                 f"Each idle link, {name}, bytes": (after - before) / links}
 
 
-def print_table(rounds: dict[str, list[Figures]]) -> None:
-    names = [pathlib.Path(command).name for command in rounds] + ["Ratio"] * (len(rounds) == 2)
-    print("| Figure | " + " | ".join(names) + " |\n" + "|---" * (len(names) + 1) + "|")
-    for figure in next(iter(rounds.values()))[0]:
-        medians = [statistics.median(one[figure] for one in figures if figure in one) for figures in rounds.values()]
-        ratio = [f"{medians[0] / medians[1]:.2f}"] if len(rounds) == 2 else []
-        print("| " + " | ".join([figure, *(f"{median:,.0f}" for median in medians), *ratio]) + " |")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", action="append", help="may be repeated; default: our build and nats-server")
@@ -172,14 +159,12 @@ def main() -> None:
     commands = args.server or [str(TESTS.parent / "build/martlet-server"), reference_server()]
     if None in commands:
         parser.error("nats-server is missing: run tools/install-interop")
-    rounds: dict[str, list[Figures]] = {command: [] for command in commands}
-    for number in range(args.rounds):
-        for command in reversed(commands) if number % 2 else commands:
-            rounds[command].append(traffic(command, args.martlet, args.messages) if args.messages else {})
+    runs = run_rounds(commands, args.rounds,
+                      lambda command: traffic(command, args.martlet, args.messages) if args.messages else {})
     for name, compression in COMPRESSIONS.items() if args.links else ():
-        for command in commands:
-            rounds[command][0] |= idle(command, args.links, name, compression)
-    print_table(rounds)
+        for command, rounds in zip(commands, runs):
+            rounds[0] |= idle(command, args.links, name, compression)
+    print_comparison(commands, runs)
 
 
 if __name__ == "__main__":

@@ -15,20 +15,21 @@ Payloads have 128 bytes, and the stores are in TMPDIR. A cell has the median of 
 Martlet's figure over theirs in the same round. A lost message, or any failure of Martlet, makes the exit status 1.
 """
 import argparse
-import collections
 import contextlib
 import functools
 import json
 import os
+import pathlib
 import re
 import shlex
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from driver import Figures, cpu_seconds, figure_names, median_ratios, medians, print_header, print_row, run_rounds
 from fleet import Failed, Fleet
 
 # isort: split
@@ -46,7 +47,6 @@ REFERENCE_LIMITS = "limits { default_max_consumers: -1 }"
 SETTLE_SECONDS = 1
 
 Broker = Mosquitto | NatsBroker
-Figures = dict[str, float]
 
 
 class Scenario(NamedTuple):
@@ -77,10 +77,6 @@ def start(name: str, command: list[str], scenario: Scenario) -> Iterator[list[Br
 
 def ports_of(brokers: list[Broker]) -> list[int]:
     return [broker.mqtt_port for broker in brokers]
-
-
-def cpu_seconds(brokers: list[Broker]) -> float:
-    return sum(time.clock_gettime(~broker.pid << 3 | 2) for broker in brokers)  # clock_getcpuclockid(3)
 
 
 def traffic(args: argparse.Namespace, qos: int, publishers: int, subscribers: int, in_flight: int,
@@ -149,42 +145,39 @@ def scenarios(args: argparse.Namespace) -> dict[str, list[Scenario]]:
     }
 
 
-def print_row(*cells: str) -> None:
-    print("| " + " | ".join(cells) + " |", flush=True)
-
-
 def three_digits(value: float) -> str:
     return f"{float(f'{value:.3g}'):,.10g}"
 
 
 def cell(label: str, own: list[Figures], martlet: list[Figures]) -> str:
-    if not own:
+    if not any(own):
         return ""
-    ratios = [ours[label] / theirs[label] for ours, theirs in zip(martlet, own) if theirs[label] and own is not martlet]
-    median = three_digits(statistics.median(figures[label] for figures in own))
-    return f"{median} ({three_digits(statistics.median(ratios))})" if ratios else median
+    median, ratios = three_digits(medians(own)[label]), median_ratios(martlet, own)
+    return f"{median} ({three_digits(ratios[label])})" if label in ratios and own is not martlet else median
 
 
 def compare(scenario: Scenario, commands: dict[str, list[str]], rounds: int) -> dict[str, Exception]:
     """Prints the rows of a scenario. Returns the failures; a broker that has failed gets no further round."""
-    runs: dict[str, list[Figures]] = collections.defaultdict(list)
     failures: dict[str, Exception] = {}
-    for number in range(rounds):
-        for name in reversed(commands) if number % 2 else commands:
-            if name in failures or (scenario.servers > 1 and is_mosquitto(commands[name])):
-                continue
-            try:
-                with start(name, commands[name], scenario) as brokers:
-                    runs[name].append(scenario.measure(brokers))
-            except (Failed, WrongDelivery, AssertionError, OSError) as error:
-                failures[name] = error
+
+    def measure(name: str) -> Figures:
+        if name in failures or (scenario.servers > 1 and is_mosquitto(commands[name])):
+            return {}
+        try:
+            with start(name, commands[name], scenario) as brokers:
+                return scenario.measure(brokers)
+        except (Failed, WrongDelivery, AssertionError, OSError) as error:
+            failures[name] = error
+            return {}
+
+    runs = dict(zip(commands, run_rounds(list(commands), rounds, measure)))
     title = scenario.name
-    for label in next((own[0] for own in runs.values() if own), {}):
+    for label in figure_names(figures for own in runs.values() for figures in own):
         if label in ("duplicates", "out of order"):
-            totals = [sum(figures[label] for figures in runs[name]) for name in commands]
+            totals = [sum(figures.get(label, 0) for figures in runs[name]) for name in commands]
             cells = [f"{total:,}" for total in totals] if any(totals) else []
         else:
-            cells = [cell(label, runs[name], runs[MARTLET]) for name in commands]
+            cells = [cell(label, runs[name], runs.get(MARTLET, [])) for name in commands]
         if cells:
             print_row(title, label, *cells)
             title = ""
@@ -213,8 +206,7 @@ def main() -> int:
         parser.error(f"no such part: {', '.join(sorted(unknown))}")
     given = {MARTLET: args.server, "nats-server": args.nats_server, "Mosquitto": args.mosquitto}
     commands = {name: shlex.split(command) for name, command in given.items() if command}
-    print_row("Scenario", "Figure", *commands)
-    print("|---" * (len(commands) + 2) + "|")
+    print_header("Scenario", "Figure", *commands)
     status = 0
     for part in args.parts or parts:
         for scenario in (one for one in parts[part] if re.search(args.only, one.name)):

@@ -11,13 +11,16 @@ CPU is the steadier figure on a shared machine.
 import argparse
 import json
 import os
+import pathlib
 import re
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
 import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from driver import Figures, medians, print_header, print_row, run_rounds
 
 SIZES = {"16 B": 16, "128 B": 128, "1 KiB": 1024, "64 KiB": 65536}
 WARMUP_SECONDS = 2  # of open loops, whose tails would else tell of the first moments
@@ -152,27 +155,28 @@ def main():
     parser.add_argument("--dump", action="store_true", help="one run's JSON, then the end")
     args = parser.parse_args()
     commands = [server.split() for server in args.server]
-    print(f"| scenario | {' | '.join(f'{os.path.basename(c[0])}: msg/s, CPU us, p50/p99/p99.9 us' for c in commands)} | rate | CPU | p99.9 |")
-    print("|---" * (len(commands) + 4) + "|")
+    print_header("scenario", *(f"{os.path.basename(c[0])}: msg/s, CPU us, p50/p99/p99.9 us" for c in commands),
+                 "rate", "CPU", "p99.9")
     for name, members, flags in scenarios(args.quick):
         if not re.search(args.only, name):
             continue
-        results = [[] for _ in commands]
-        for _ in range(1 if args.quick else args.rounds):
-            for i, command in enumerate(commands):
-                extra = args.server_flags.split() if i == 0 else []
-                data, cpu = measure(args.martlet, command, members, flags, extra)
-                if args.dump:
-                    return print(json.dumps(data, indent=1)[:6000])
-                results[i].append(figures(data, cpu))
-        rows = [[statistics.median(values) for values in zip(*rounds)] for rounds in results]
+
+        def run(command: list[str]) -> Figures:
+            extra = args.server_flags.split() if command is commands[0] else []
+            data, cpu = measure(args.martlet, command, members, flags, extra)
+            if args.dump:
+                print(json.dumps(data, indent=1)[:6000])
+                sys.exit()
+            return figures(data, cpu)
+
+        runs = run_rounds(commands, 1 if args.quick else args.rounds, run, alternate=False)
+        rows = [list(medians(rounds).values()) for rounds in runs]
         cells = [cell(row) for row in rows]
-        ratio = ""
         if len(rows) == 2:
             ours, other = rows
             tail = f"{ours[4] / other[4]:.2f}x" if other[4] else ""
-            ratio = (f" | {ours[0] / other[0]:.2f}x | 1/{other[1] / max(ours[1], 1e-9):.1f} | {tail}")
-        print(f"| {name} | {' | '.join(cells)}{ratio} |", flush=True)
+            cells += [f"{ours[0] / other[0]:.2f}x", f"1/{other[1] / max(ours[1], 1e-9):.1f}", tail]
+        print_row(name, *cells)
     return 0
 
 
@@ -188,8 +192,8 @@ def figures(data, cpu):
         raise RuntimeError(f"faults: {result['faults']}")
     received = result["delivered"]
     percentiles = result["latencies"][0]["percentiles"] if result["latencies"] else {}
-    micro = [percentiles.get(key, 0) / 1000 for key in ("p50", "p99", "p99.9")]
-    return [received / result["seconds"], cpu / max(received, 1) * 1e6, *micro]
+    micro = {key: percentiles.get(key, 0) / 1000 for key in ("p50", "p99", "p99.9")}
+    return {"rate": received / result["seconds"], "cpu": cpu / max(received, 1) * 1e6, **micro}
 
 
 if __name__ == "__main__":

@@ -11,6 +11,9 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from driver import print_header, print_row
+
 COLUMNS = ("instructions", "index_walks", "records", "copies", "wake_ups", "sends", "shared_writes", "fetches",
            "misses")
 # Valgrind would count each byte of `rep movsb` as an instruction.
@@ -93,14 +96,13 @@ def main() -> int:
     args = parser.parse_args()
     if shutil.which("valgrind") is None or not args.lockstep.is_file():
         parser.error(f"valgrind and {args.lockstep} are needed")
-    print("| load | shards | " + " | ".join(name.replace("_", " ") for name in COLUMNS) + " |")
-    print("|---" * (len(COLUMNS) + 2) + "|")
+    print_header("load", "shards", *(name.replace("_", " ") for name in COLUMNS))
     for kind in args.load:
         load = Load(kind == "each", args.subjects, args.batch, args.warm_up, args.messages)
         for shards in args.shards:
             counts = count(args.lockstep, shards, load)
             cells = (f"{counts.per_message[name]:,.{0 if name == 'instructions' else 2}f}" for name in COLUMNS)
-            print(f"| {kind} | {shards} | " + " | ".join(cells) + " |", flush=True)
+            print_row(kind, shards, *cells)
             print_functions(counts, args.functions)
     return 0
 

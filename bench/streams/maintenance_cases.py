@@ -5,11 +5,12 @@ import signal
 import time
 from collections.abc import Callable, Iterator
 
-from maintenance_data import BUCKET, MARK, add_consumers, ask_all, create, fill, key, state
+from maintenance_data import BUCKET, MARK, add_consumers, ask_all, create, fill, key, pull, state
 from steady_publisher import longest_wait
-from stream_cluster import SETTLE_SECONDS, Client, cpu_seconds
+from stream_cluster import SETTLE_SECONDS, Client
 
 # isort: split
+from driver import cpu_seconds
 from server_process import Server
 from test_jetstream import Asker
 
@@ -141,12 +142,7 @@ def watch_all(server: Server, keys: int) -> None:
             "mem_storage": True, "inactive_threshold": HOUR}})
         assert info.get("num_pending") == keys, info
         for _ in range(keys // 1000):
-            client.send(b"PUB $JS.API.CONSUMER.MSG.NEXT.L.w answers 4\r\n1000\r\nPONG\r\n")
-            left = 1000
-            while left:
-                data = client.sock.recv(MIB)
-                assert data, "the server has closed the connection"
-                left -= data.count(b"$")  # of the reply subject
+            pull(client, "L", "w", 1000)
     ask_all(server, [("$JS.API.CONSUMER.DELETE.L.w", "")])
 
 

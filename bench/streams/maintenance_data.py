@@ -74,6 +74,15 @@ def ask_all(server: Server, requests: list[tuple[str, str]], window: int = 100) 
     exchange(server, batches())
 
 
+def pull(client: Asker, stream: str, consumer: str, count: int) -> None:
+    """Counts the messages without parsing them, so their subjects and bodies must not contain a `$`."""
+    client.send(frame(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}", str(count), ask=True) + b"PONG\r\n")
+    while count > 0:
+        data = client.sock.recv(1 << 20)
+        assert data, "the server has closed the connection"
+        count -= data.count(b"$")  # of the reply subject
+
+
 def add_consumers(server: Server, filters: list[str]) -> None:
     ask_all(server, [(f"$JS.API.CONSUMER.CREATE.L.c{number}", json.dumps({"stream_name": "L", "config": {
         "durable_name": f"c{number}", "ack_policy": "explicit", "filter_subject": subject}}))

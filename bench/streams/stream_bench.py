@@ -9,20 +9,19 @@ and then the medians of both relative to nats-server in the same round. The clie
 are in TMPDIR. The load is that of `nats bench`, so tools/install-interop has to run first.
 """
 import argparse
-import collections
 import contextlib
 import re
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from stream_cluster import Client, cluster, cpu_seconds
+from stream_cluster import Client, cluster
 
 # isort: split
 import store_variation
+from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
 from server_process import Server, free_port, nats_command, reference_server
 from test_jetstream import Asker
 
@@ -47,11 +46,6 @@ class Contender(NamedTuple):
     name: str
     command: list[str]
     replicas: int
-
-
-class Figure(NamedTuple):
-    rate: float
-    microseconds: float
 
 
 def nats(words: str) -> Run:
@@ -127,7 +121,7 @@ def start(contender: Contender) -> Iterator[list[Server]]:
             yield servers
 
 
-def measure(contender: Contender, load: Load, messages: int) -> Figure:
+def measure(contender: Contender, load: Load, messages: int) -> Figures:
     """On new servers, so that a figure does not depend on which loads were chosen."""
     with start(contender) as servers:
         load.prepare(servers[0], messages)
@@ -136,31 +130,28 @@ def measure(contender: Contender, load: Load, messages: int) -> Figure:
         rate = load.run(leader, messages)
         if len(servers) > 1:
             time.sleep(0.2)  # for the followers
-        return Figure(rate, (cpu_seconds(servers) - before) * 1e6 / messages)
+        return {"rate": rate, "cpu": (cpu_seconds(servers) - before) * 1e6 / messages}
 
 
-def cell(own: list[Figure], reference: list[Figure]) -> str:
-    if not own:
+def cell(own: list[Figures], reference: list[Figures]) -> str:
+    if not any(own):
         return ""
-    rate, microseconds = (statistics.median(column) for column in zip(*own))
+    rate, microseconds = medians(own).values()
     text = f"{float(f'{rate:.3g}'):,.0f}/s, {microseconds:.2f} µs"
-    if own is reference:
-        return text
-    cpu = statistics.median(a.microseconds / b.microseconds for a, b in zip(own, reference))
-    speed = statistics.median(a.rate / b.rate for a, b in zip(own, reference))
-    return f"{text} (CPU {cpu:.2f}, rate {speed:.2f})"
+    ratios = median_ratios(own, reference)
+    return text if own is reference else f"{text} (CPU {ratios['cpu']:.2f}, rate {ratios['rate']:.2f})"
 
 
-def row(load: Load, contenders: list[Contender], rounds: int, scale: float) -> str:
+def row(load: Load, contenders: list[Contender], rounds: int, scale: float) -> list[str]:
     messages = max(1, round(load.messages * scale / 16)) * 16  # the same number for each of 16 clients
-    figures: dict[str, list[Figure]] = collections.defaultdict(list)
-    for number in range(rounds):
-        for one in reversed(contenders) if number % 2 else contenders:
-            if one.name in (SYNCING_REFERENCE, FLOOR) and not (load.writes and load.stream):
-                continue
-            count = min(messages, SYNCED_MESSAGES_MAX) if one.name == SYNCING_REFERENCE else messages
-            figures[one.name].append(measure(one, load, count))
-    return f"| {load.name} | " + " | ".join(cell(figures[one.name], figures[REFERENCE]) for one in contenders) + " |"
+
+    def run(one: Contender) -> Figures:
+        if one.name in (SYNCING_REFERENCE, FLOOR) and not (load.writes and load.stream):
+            return {}
+        return measure(one, load, min(messages, SYNCED_MESSAGES_MAX) if one.name == SYNCING_REFERENCE else messages)
+
+    runs = {one.name: own for one, own in zip(contenders, run_rounds(contenders, rounds, run))}
+    return [load.name, *(cell(own, runs[REFERENCE]) for own in runs.values())]
 
 
 def main() -> None:
@@ -184,10 +175,10 @@ def main() -> None:
     if args.floor:
         commands[FLOOR] = [args.floor]
     contenders = [Contender(name, command, args.replicas) for name, command in commands.items()]
-    print("| Load | " + " | ".join(commands) + " |\n" + "|---" * (len(commands) + 1) + "|")
+    print_header("Load", *commands)
     for load in loads(args.replicas):
         if re.search(args.only, load.name) and (load.stream or args.replicas == 1):
-            print(row(load, contenders, args.rounds, args.scale), flush=True)
+            print_row(*row(load, contenders, args.rounds, args.scale))
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests")
-sys.path[:0] = [TESTS, os.path.join(TESTS, "integration")]
+sys.path[:0] = [os.path.join(TESTS, "..", "bench"), TESTS, os.path.join(TESTS, "integration")]
 from server_process import Server, free_port
 
 SETTLE_SECONDS = 120
@@ -87,8 +87,3 @@ def cluster(command: list[str], jetstream: str = "", top: str = "", route_keys: 
         client.create("S")
         client.leader("S")
         yield servers
-
-
-def cpu_seconds(servers: list[Server]) -> float:
-    # What clock_getcpuclockid(3) returns: all threads, in nanoseconds.
-    return sum(time.clock_gettime(~server.pid << 3 | 2) for server in servers)

@@ -7,18 +7,17 @@ The stores are in TMPDIR, and take about 60 bytes for each message. All servers 
 in each round. Files stay in the page cache if they fit. Reads go to messages that the process has not read yet.
 """
 import argparse
-import collections
 import contextlib
 import json
 import pathlib
 import random
-import statistics
 import time
 from collections.abc import Iterator
 
-from stream_cluster import cpu_seconds
+from maintenance_data import pull
 
 # isort: split
+from driver import Figures, cpu_seconds, print_header, print_medians, run_rounds
 from server_process import Server, reference_server
 from test_jetstream import Asker
 
@@ -46,13 +45,7 @@ def replay(server: Server, start: int, count: int, subject: str) -> float:
         info = client.ask("$JS.API.CONSUMER.CREATE.S", json.dumps({"stream_name": "S", "config": config}).encode())
         count = min(count, info["num_pending"])
         for done in range(0, count, BATCH):
-            left = min(BATCH, count - done)
-            client.send(b"PUB $JS.API.CONSUMER.MSG.NEXT.S.%b answers %d\r\n%d\r\nPONG\r\n"
-                        % (info["name"].encode(), len(str(left)), left))
-            while left > 0:
-                data = client.sock.recv(MIB)
-                assert data, "the server has closed the connection"
-                left -= data.count(b"$")  # of the reply subject
+            pull(client, "S", info["name"], min(BATCH, count - done))
         return count / (time.monotonic() - began)
 
 
@@ -74,6 +67,14 @@ def restart(server: Server, messages: int) -> float:
     return cpu_seconds([server])
 
 
+def prepare(server: Server, messages: int, subjects: int) -> Figures:
+    fill(server, messages, subjects)
+    figures = {"filling, CPU ns for a message": cpu_seconds([server]) * 1e9 / messages,
+               "memory after filling, MiB": server.rss() / MIB}
+    server.kill()
+    return figures | {"start after a kill, CPU ms": 1000 * restart(server, messages)}
+
+
 def measure(server: Server, messages: int) -> Iterator[tuple[str, float]]:
     yield "start after a stop, CPU ms", 1000 * restart(server, messages)
     yield "memory after the start, MiB", server.rss() / MIB
@@ -82,6 +83,7 @@ def measure(server: Server, messages: int) -> Iterator[tuple[str, float]]:
     restart(server, messages)
     yield "random gets a second", random_gets(server, messages)
     yield "most memory during the gets, MiB", server.peak_rss() / MIB
+    server.end(120)
 
 
 def main() -> None:
@@ -93,24 +95,13 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     args = parser.parse_args()
     programs = (args.server or ["build/martlet-server"]) + ([] if args.no_reference else [reference_server()])
-    rows: dict[str, list[list[float]]] = collections.defaultdict(lambda: [[] for _ in programs])
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Server([program], ["-js", "-sd", "{dir}"])) for program in programs]
-        for column, server in enumerate(servers):
-            fill(server, args.messages, args.subjects)
-            rows["filling, CPU ns for a message"][column].append(cpu_seconds([server]) * 1e9 / args.messages)
-            rows["memory after filling, MiB"][column].append(server.rss() / MIB)
-            server.kill()
-            rows["start after a kill, CPU ms"][column].append(1000 * restart(server, args.messages))
-        for _ in range(args.rounds):
-            for column, server in enumerate(servers):
-                for name, figure in measure(server, args.messages):
-                    rows[name][column].append(figure)
-                server.end(120)
-    print("| |", " | ".join(pathlib.Path(program).name for program in programs), "|")
-    print("|---" * (len(programs) + 1) + "|")
-    for name, cells in rows.items():
-        print(f"| {name} |", " | ".join(f"{statistics.median(cell):,.0f}" for cell in cells), "|")
+        filled = [[prepare(server, args.messages, args.subjects)] for server in servers]
+        runs = run_rounds(servers, args.rounds, lambda server: dict(measure(server, args.messages)), alternate=False)
+    print_header("", *(pathlib.Path(program).name for program in programs))
+    print_medians(filled)
+    print_medians(runs)
 
 
 if __name__ == "__main__":

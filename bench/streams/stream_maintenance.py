@@ -8,10 +8,8 @@ rounds. A pause is the longest wait of a publisher that sends one acknowledged m
 0.25 s without an answer. CPU times include one second after the event, with that publisher's messages.
 """
 import argparse
-import collections
 import contextlib
 import os
-import statistics
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -22,6 +20,7 @@ from maintenance_data import BATCH
 from stream_cluster import TESTS, cluster
 
 # isort: split
+from driver import Figures, print_header, print_medians, run_rounds
 from server_process import Server, reference_server
 
 
@@ -66,16 +65,13 @@ def deploy(program: str, replicas: int, route_keys: str) -> Iterator[list[Server
             yield servers
 
 
-def compare(case: Case, programs: list[str], rounds: int, route_keys: str) -> dict[str, list[list[float]]]:
-    rows: dict[str, list[list[float]]] = collections.defaultdict(lambda: [[] for _ in programs])
-    turns = [(column, program) for column, program in enumerate(programs) if not case.upgrades or can_upgrade(program)]
-    for _ in range(rounds):
-        for column, program in turns:
-            with deploy(program, case.replicas, route_keys) as servers:
-                for name, figure in case.measure(servers, case.size):
-                    rows[name][column].append(figure)
-        turns.reverse()
-    return rows
+def compare(case: Case, programs: list[str], rounds: int, route_keys: str) -> list[list[Figures]]:
+    def measure(program: str) -> Figures:
+        if case.upgrades and not can_upgrade(program):
+            return {}
+        with deploy(program, case.replicas, route_keys) as servers:
+            return dict(case.measure(servers, case.size))
+    return run_rounds(programs, rounds, measure)
 
 
 def main() -> None:
@@ -97,13 +93,10 @@ def main() -> None:
     own = args.server or ["build/martlet-server"]
     programs = own if args.no_reference else [*own, reference_server()]
     route_keys = tls_block() if args.tls else ""
-    print("| Case | N | |", " | ".join(program if program in own else "nats-server" for program in programs), "|")
-    print("|---" * (len(programs) + 3) + "|", flush=True)
+    print_header("Case", "N", "", *(program if program in own else "nats-server" for program in programs))
     for name in args.only or CASES:
         case = CASES[name]._replace(size=args.size or CASES[name].size)
-        for row, cells in compare(case, programs, args.rounds, route_keys).items():
-            medians = [f"{statistics.median(cell):,.0f}" if cell else "" for cell in cells]
-            print(f"| {name} | {case.size:,} | {row} |", " | ".join(medians), "|", flush=True)
+        print_medians(compare(case, programs, args.rounds, route_keys), name, f"{case.size:,}")
 
 
 if __name__ == "__main__":

@@ -21,9 +21,11 @@ import time
 from collections.abc import Callable
 
 from stream_bench import nats
-from stream_cluster import SETTLE_SECONDS, Client, cluster, cpu_seconds
+from stream_cluster import SETTLE_SECONDS, Client, cluster
 
-from server_process import Server, nats_command, reference_server  # isort: skip
+# isort: split
+from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
+from server_process import Server, nats_command, reference_server
 
 RETRY_SECONDS = 0.25
 PACE_SECONDS = 0.005
@@ -140,6 +142,17 @@ MEASUREMENTS: list[tuple[dict[str, str], Callable[[list[Server]], list[float]]]]
 ]
 
 
+def compare(commands: list[list[str]], rounds: int, rows: dict[str, str],
+            measure: Callable[[list[Server]], list[float]]) -> None:
+    def run(command: list[str]) -> Figures:
+        with cluster(command) as servers:
+            return dict(zip(rows, measure(servers), strict=True))
+
+    runs = run_rounds(commands, rounds, run)
+    for name, form in rows.items():
+        print_row(name, *(form.format(medians(own)[name]) for own in runs), f"{median_ratios(*runs)[name]:.2f}")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", default="build/martlet-server")
@@ -149,20 +162,10 @@ def main() -> None:
     if not nats_command() or not reference_server():
         sys.exit("nats and nats-server are not built; run tools/install-interop")
     commands = [args.server.split(), [reference_server()]]
-    print("| Three replicas | martlet-server | nats-server | Ratio |\n|---|---|---|---|")
+    print_header("Three replicas", "martlet-server", "nats-server", "Ratio")
     for rows, measure in MEASUREMENTS:
-        if not any(re.search(args.only, name) for name in rows):
-            continue
-        figures: list[list[list[float]]] = [[], []]
-        for number in range(args.rounds):
-            for kind in (number % 2, 1 - number % 2):
-                with cluster(commands[kind]) as servers:
-                    figures[kind].append(measure(servers))
-        for column, (name, form) in enumerate(rows.items()):
-            own, other = ([one[column] for one in kind] for kind in figures)
-            ratio = statistics.median(a / b for a, b in zip(own, other, strict=True))
-            print(f"| {name} | {form.format(statistics.median(own))} | {form.format(statistics.median(other))} "
-                  f"| {ratio:.2f} |", flush=True)
+        if any(re.search(args.only, name) for name in rows):
+            compare(commands, args.rounds, rows, measure)
 
 
 if __name__ == "__main__":

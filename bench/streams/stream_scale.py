@@ -11,8 +11,9 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration/storage")]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/storage")]
+from driver import cpu_seconds, print_header, print_row
 from server_process import Server, reference_server
 from store_client import StoreClient
 
@@ -98,10 +99,9 @@ def measure(command: str, size: int) -> dict[str, str]:
         other.ping()
         client.add_stream("OTHER")
         client.put("OTHER.a")
-        clock = ~server.pid << 3 | 2  # what clock_getcpuclockid(3) returns
         for name, job in jobs(server, client, size):
             bystander = Bystander(other)
-            before = time.clock_gettime(clock)
+            before = cpu_seconds([server])
             bystander.start()
             try:
                 job()
@@ -110,7 +110,7 @@ def measure(command: str, size: int) -> dict[str, str]:
                 break
             bystander.done.set()
             bystander.join()
-            cells[name] = f"{(time.clock_gettime(clock) - before) * 1000:,.0f}; {bystander.longest * 1000:,.0f}"
+            cells[name] = f"{(cpu_seconds([server]) - before) * 1000:,.0f}; {bystander.longest * 1000:,.0f}"
     return cells
 
 
@@ -124,9 +124,9 @@ def main() -> None:
     columns = {f"{pathlib.Path(command).name}, N = {size:,}": measure(command, size)
                for command in args.server or ["build/martlet-server", reference_server()]
                for size in sorted({smaller, max(args.messages, smaller)})}
-    print("| Operation | " + " | ".join(columns) + " |\n" + "|---" * (len(columns) + 1) + "|")
+    print_header("Operation", *columns)
     for name in max(columns.values(), key=len):
-        print(f"| {name} | " + " | ".join(cells.get(name, "") for cells in columns.values()) + " |")
+        print_row(name, *(cells.get(name, "") for cells in columns.values()))
 
 
 if __name__ == "__main__":

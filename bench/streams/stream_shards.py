@@ -18,8 +18,11 @@ import time
 
 from stream_cluster import Client, cluster
 
-from server_process import Server  # isort: skip
+# isort: split
+from driver import Figures, medians, print_header, print_row, run_rounds
+from server_process import Server
 
+SHARDS = (1, 4)
 STREAMS = 64
 TURN = b"".join(b"PUB M%d answers 128\r\n%b\r\n" % (i % STREAMS, b"x" * 128) for i in range(100 * STREAMS))
 TURNS = 60
@@ -83,7 +86,7 @@ def count_instructions(command: list[str], shards: int) -> float:
     return total / (COUNTED_TURNS * 100 * STREAMS)
 
 
-def measure(command: list[str], shards: int) -> list[float]:
+def measure(command: list[str], shards: int) -> Figures:
     with cluster(command, f"shards: {shards}") as servers:
         prepare(servers)
         before, began = [shard_seconds(server) for server in servers], time.monotonic()
@@ -95,7 +98,7 @@ def measure(command: list[str], shards: int) -> list[float]:
     messages = TURNS * 100 * STREAMS
     busiest = max(max(total for _, total in threads) / sum(total for _, total in threads) for threads in used)
     user, total = (sum(thread[part] for threads in used for thread in threads) * 1e6 / messages for part in (0, 1))
-    return [messages / seconds, 100 * busiest, user, total]
+    return {"rate": messages / seconds, "busiest": 100 * busiest, "user": user, "total": total}
 
 
 def main() -> None:
@@ -105,19 +108,16 @@ def main() -> None:
     parser.add_argument("--instructions", action="store_true")
     args = parser.parse_args()
     if args.instructions:
-        print("| Stream shards | Instructions for a message |\n|---|---|")
-        for shards in (1, 4):
+        print_header("Stream shards", "Instructions for a message")
+        for shards in SHARDS:
             counts = [count_instructions(args.server.split(), shards) for _ in range(args.rounds)]
-            print(f"| {shards} | {statistics.median(counts):,.0f} |", flush=True)
+            print_row(shards, f"{statistics.median(counts):,.0f}")
         return
-    figures: dict[int, list[list[float]]] = {1: [], 4: []}
-    for _ in range(args.rounds):
-        for shards, rounds in figures.items():
-            rounds.append(measure(args.server.split(), shards))
-    print("| Stream shards | Messages/s | Busiest shard | µs in user space | µs in all |\n" + "|---" * 5 + "|")
-    for shards, rounds in figures.items():
-        rate, busiest, user, total = (statistics.median(column) for column in zip(*rounds, strict=True))
-        print(f"| {shards} | {rate:,.0f} | {busiest:.0f} % | {user:.2f} | {total:.2f} |")
+    runs = run_rounds(SHARDS, args.rounds, lambda shards: measure(args.server.split(), shards), alternate=False)
+    print_header("Stream shards", "Messages/s", "Busiest shard", "µs in user space", "µs in all")
+    for shards, rounds in zip(SHARDS, runs):
+        rate, busiest, user, total = medians(rounds).values()
+        print_row(shards, f"{rate:,.0f}", f"{busiest:.0f} %", f"{user:.2f}", f"{total:.2f}")
 
 
 if __name__ == "__main__":

@@ -26,12 +26,13 @@ from collections.abc import Iterator
 from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / folder) for folder in ("tests", "tests/integration/tls")]
+sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration/tls")]
+from driver import Figures, cpu_seconds, orders, print_header, print_row
 from server_process import Server, reference_server
-from stream_cluster import Client, cluster, cpu_seconds
+from stream_cluster import Client, cluster
 from tls_pki import Cert, authority, bundle, pair, trusting
 
-Figures = dict[str, float]
+Scenario = tuple[str, dict[str, Any], int]  # its name, the consumer's settings, and the messages of the stuck key
 ORDERED = {"metadata": {"martlet.order_by": "subject"}}
 WARMUP_MS = 500
 HOLDERS = 8  # consumers whose memory is measured
@@ -142,15 +143,12 @@ def memory(stage: Stage) -> Figures:
     return {"Held message: bytes on the leader": each.pop(leader), "Held message: bytes on a follower": max(each)}
 
 
-def one_round(args: argparse.Namespace, number: int) -> Figures:
+def one_round(args: argparse.Namespace, scenarios: list[Scenario]) -> Figures:
     command = [args.server, *(["--shards", str(args.shards)] if args.shards else [])]
     sync = f"sync_interval: {args.sync}\n" if args.sync else ""
     jetstream = sync + (f"shards: {args.stream_shards}" if args.stream_shards else "")
-    scenarios: list[tuple[str, dict[str, Any], int]] = [
-        ("Unordered", {}, 0), ("Ordered", ORDERED, 0), ("Beside a stuck key", ORDERED, args.held + 1),
-        (REFERENCE, {"max_ack_pending": 1}, 0)]
     figures: Figures = {}
-    for name, settings, stuck in scenarios[::-1] if number % 2 else scenarios:
+    for name, settings, stuck in scenarios:
         if re.search(args.only, name):
             program = ([args.reference], sync) if name == REFERENCE else (command, jetstream)
             with started(args, *program) as stage:
@@ -165,12 +163,12 @@ def one_round(args: argparse.Namespace, number: int) -> Figures:
 
 
 def print_table(rounds: list[Figures]) -> None:
-    print("| Figure | Median | Lowest | Highest |\n|---|---|---|---|")
+    print_header("Figure", "Median", "Lowest", "Highest")
     for name in rounds[0]:
         values = [one[name] for one in rounds]
         decimals = 2 if name in RATIOS.values() else 1 if "bytes" in name or name.endswith("ms") else 0
         cells = [f"{value:,.{decimals}f}" for value in (statistics.median(values), min(values), max(values))]
-        print("| " + " | ".join([name, *cells]) + " |")
+        print_row(name, *cells)
 
 
 def main() -> None:
@@ -198,7 +196,10 @@ def main() -> None:
         parser.error(f"{args.load} is missing: run ninja -C build bench/work-queue-load")
     if args.reference is None and re.search(args.only, REFERENCE):
         parser.error("nats-server is missing: run tools/install-interop")
-    rounds = [one_round(args, number) for number in range(args.rounds)]
+    scenarios: list[Scenario] = [
+        ("Unordered", {}, 0), ("Ordered", ORDERED, 0), ("Beside a stuck key", ORDERED, args.held + 1),
+        (REFERENCE, {"max_ack_pending": 1}, 0)]
+    rounds = [one_round(args, order) for order in orders(scenarios, args.rounds)]
     if not rounds[0]:
         parser.error("--only matches no scenario")
     print_table(rounds)

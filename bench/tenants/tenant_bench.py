@@ -10,23 +10,22 @@ import contextlib
 import json
 import pathlib
 import re
-import statistics
 import sys
 import tempfile
 import time
 from collections.abc import Callable
 from typing import Any
 
-TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration/tenants")]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/tenants")]
 from deployments import Connection, Operator, Static
+from driver import Figures, cpu_seconds, print_comparison, run_rounds
 from server_process import Server, reference_server
 from tenancy import SERVICE, STREAM, Account, Export, Import, User
 
 BATCH = 1000
 PAYLOAD = b"x" * 127 + b"!\r\n"
 FEW_ACCOUNTS = 100
-Figures = dict[str, float]
 
 
 def accounts(tenants: int) -> dict[str, Any]:
@@ -38,12 +37,11 @@ def accounts(tenants: int) -> dict[str, Any]:
 
 def microseconds_each(server: Server, work: Callable[[], int], seconds: float) -> float:
     """Repeats `work`, which says how much it has done. The first call warms up."""
-    clock = ~server.pid << 3 | 2  # what clock_getcpuclockid(3) returns
     work()
-    before, end, done = time.clock_gettime(clock), time.monotonic() + seconds, 0
+    before, end, done = cpu_seconds([server]), time.monotonic() + seconds, 0
     while not done or time.monotonic() < end:
         done += work()
-    return (time.clock_gettime(clock) - before) * 1e6 / done
+    return (cpu_seconds([server]) - before) * 1e6 / done
 
 
 def receive_batch(connection: Connection) -> bytes:
@@ -133,16 +131,6 @@ def in_use(command: str, deployment: Operator, seconds: float) -> Figures:
         return figures
 
 
-def print_table(rounds: dict[str, list[Figures]]) -> None:
-    names = [pathlib.Path(command).name for command in rounds] + ["Ratio"] * (len(rounds) == 2)
-    print("| Figure | " + " | ".join(names) + " |\n" + "|---" * (len(names) + 1) + "|")
-    for figure in next(iter(rounds.values()))[0]:
-        medians = [statistics.median(one[figure] for one in figures if figure in one)
-                   for figures in rounds.values()]
-        ratio = [f"{medians[0] / medians[1]:.2f}"] if len(rounds) == 2 else []
-        print("| " + " | ".join([figure, *(f"{median:,.0f}" for median in medians), *ratio]) + " |")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", action="append", help="may be repeated; default: our build and nats-server")
@@ -152,20 +140,17 @@ def main() -> None:
     args = parser.parse_args()
     if args.accounts <= FEW_ACCOUNTS or args.rounds < 1:
         parser.error(f"there must be more than {FEW_ACCOUNTS} accounts, and a round")
-    commands = args.server or [str(TESTS.parent / "build/martlet-server"), reference_server()]
+    commands = args.server or [str(ROOT / "build/martlet-server"), reference_server()]
     if None in commands:
         parser.error("nats-server is missing: run tools/install-interop")
-    rounds: dict[str, list[Figures]] = {command: [] for command in commands}
     with tempfile.TemporaryDirectory(prefix="martlet-tenants-") as folder:
         few, many = (Operator(accounts(count), folder=pathlib.Path(folder, str(count)))
                      for count in (FEW_ACCOUNTS, args.accounts))
-        for number in range(args.rounds):
-            for command in reversed(commands) if number % 2 else commands:
-                rounds[command].append(traffic(command, args.seconds) | logins(command, few, args.seconds)
-                                       | in_use(command, few, args.seconds))
-        for command in commands:
-            rounds[command][0] |= in_use(command, many, 3 * args.seconds)
-    print_table(rounds)
+        runs = run_rounds(commands, args.rounds, lambda command: (
+            traffic(command, args.seconds) | logins(command, few, args.seconds) | in_use(command, few, args.seconds)))
+        for command, rounds in zip(commands, runs):
+            rounds[0] |= in_use(command, many, 3 * args.seconds)
+    print_comparison(commands, runs)
 
 
 if __name__ == "__main__":

@@ -21,7 +21,8 @@ import time
 from typing import NamedTuple
 
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "integration")]
+sys.path[:0] = [str(TESTS.parent / "bench"), str(TESTS), str(TESTS / "integration")]
+from driver import print_header, print_row
 from harness import wait_for
 from server_process import Server, free_port
 from test_jetstream import Asker
@@ -145,12 +146,12 @@ def main() -> None:
     if min(args.messages, args.upgrades, *(args.subjects or [1])) < 1:
         parser.error("counts must be at least 1")
 
-    print("| " + " | ".join(COLUMNS) + " |\n" + "|---" * len(COLUMNS) + "|")
+    print_header(*COLUMNS)
     for case in itertools.starmap(Case, itertools.product(args.replicas, args.storage,
                                                           args.subjects or [100, args.messages])):
         times = measure(args, case)
-        print(f"| {case.replicas} | {case.storage} | {args.messages:,} | {case.subjects:,} | "
-              f"{statistics.median(times):.2f} s | {max(times):.2f} s |", flush=True)
+        print_row(case.replicas, case.storage, f"{args.messages:,}", f"{case.subjects:,}",
+                  f"{statistics.median(times):.2f} s", f"{max(times):.2f} s")
 
 
 if __name__ == "__main__":

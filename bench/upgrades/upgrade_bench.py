@@ -25,10 +25,11 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration" / "tls")]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/tls")]
 import tls_peers
 import tls_pki
+from driver import print_header, print_row
 from harness import wait_for
 from numbered_load import Counts, Load
 from server_process import Server, free_port
@@ -197,11 +198,7 @@ def main() -> None:
     if min(args.connections, args.messages, args.upgrades) < 1:
         parser.error("counts must be at least 1")
 
-    def row(*cells: str) -> None:
-        print("| " + " | ".join(cells) + " |", flush=True)
-
-    row(*COLUMNS)
-    print("|---" * len(COLUMNS) + "|")
+    print_header(*COLUMNS)
     pauses = {}
     for name in args.case or CASES:
         case = CASES[name]
@@ -209,9 +206,9 @@ def main() -> None:
         if args.server:
             streams = f", 2 streams of {args.messages:,}" if case.has_streams else ""
             cells, pauses[name] = in_place(args, case)
-            row("Martlet, in place" + streams + (case.tls and f", {case.tls}"), subscriptions, *cells)
+            print_row("Martlet, in place" + streams + (case.tls and f", {case.tls}"), subscriptions, *cells)
         if args.nats_server and not case.has_streams and not case.tls:
-            row("nats-server, rolling", subscriptions, *rolling(args, case))
+            print_row("nats-server, rolling", subscriptions, *rolling(args, case))
     if {"small", "tls"} <= pauses.keys():
         plain, tls = statistics.median(pauses["small"]), pauses["tls"]
         print(f"\nWith TLS the median pause is {statistics.median(tls) / plain:.2f} times that without, and the first "

@@ -1,0 +1,43 @@
+"""The rounds, ratios and tables of the Python benchmarks."""
+import itertools
+import pathlib
+import sys
+
+import pytest
+
+sys.path.append(str(pathlib.Path(__file__).parents[2] / "bench"))
+import driver
+
+
+@pytest.mark.parametrize(("alternate", "turns"), [(True, [[0, 3, 4], [1, 2, 5]]), (False, [[0, 2, 4], [1, 3, 5]])])
+@pytest.mark.parametrize("contenders", [["a", "b"], ["a", "a"]])
+def test_contenders_take_turns_and_keep_their_columns(contenders, alternate, turns):
+    counter = itertools.count()
+    runs = driver.run_rounds(contenders, 3, lambda name: {name: next(counter)}, alternate)
+    assert runs == [[{name: turn} for turn in own] for name, own in zip(contenders, turns)]
+
+
+def test_a_median_counts_the_rounds_that_have_the_figure():
+    assert driver.medians([{"a": 9, "once": 5}, {}, {"a": 1}, {"a": 2}]) == {"a": 2, "once": 5}
+
+
+def test_ratios_are_formed_within_a_round():
+    assert driver.median_ratios([{"a": 2}, {"a": 3}, {"a": 20}], [{"a": 1}, {"a": 6}, {"a": 10}]) == {"a": 2}
+
+
+def test_a_skipped_round_and_a_zero_give_no_ratio():
+    ours, theirs = [{}, {"a": 1}, {"a": 6, "b": 1}], [{"a": 1}, {}, {"a": 2, "b": 0}]
+    assert driver.median_ratios(ours, theirs) == {"a": 3}
+
+
+def test_two_programs_get_the_ratio_of_their_medians(capsys):
+    driver.print_comparison(["build/one", "two"], [[{"a": 1000, "zero": 1}, {"a": 3000}],
+                                                   [{"a": 7000, "zero": 0, "theirs": 2}, {"a": 1000}]])
+    assert capsys.readouterr().out.splitlines() == [
+        "| Figure | one | two | Ratio |", "|---|---|---|---|",
+        "| a | 2,000 | 4,000 | 0.50 |", "| zero | 1 | 0 |  |", "| theirs |  | 2 |  |"]
+
+
+def test_one_program_gets_no_ratio(capsys):
+    driver.print_comparison(["one"], [[{"a": 1}]])
+    assert capsys.readouterr().out == "| Figure | one |\n|---|---|\n| a | 1 |\n"
