@@ -3,8 +3,6 @@ import contextlib
 import itertools
 import json
 import os
-import re
-import socket
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -12,6 +10,7 @@ from typing import Any
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests")
 sys.path[:0] = [os.path.join(TESTS, "..", "bench"), TESTS, os.path.join(TESTS, "integration")]
+import harness
 from server_process import Server, free_port
 
 SETTLE_SECONDS = 120
@@ -22,35 +21,30 @@ class Client:
 
     def __init__(self, servers: list[Server]) -> None:
         self.ports = itertools.cycle([server.port for server in servers])
-        self.socket: socket.socket | None = None
-        self.input = b""
+        self.connection: harness.Client | None = None
         self.requests = 0
 
     def ask(self, subject: str, body: str = "", timeout: float = 2) -> dict[str, Any] | None:
         """None after a timeout, an error, or without responders."""
         self.requests += 1
         try:
-            if self.socket is None:
-                self.socket, self.input = socket.create_connection(("127.0.0.1", next(self.ports))), b""
-                self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self.socket.sendall(b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\n'
-                                    b"SUB in%d.* 1\r\n" % id(self))
-            self.socket.settimeout(timeout)
+            if self.connection is None:
+                # Waiting for INFO and PONG would add to the gap that a failover leaves.
+                self.connection = harness.Client(next(self.ports), greet=False)
+                self.connection.send(b'CONNECT {"verbose":false,"headers":true,"no_responders":true}\r\n'
+                                     b"SUB in%d.* 1\r\n" % id(self))
             inbox = f"in{id(self)}.{self.requests}"
-            self.socket.sendall(f"PUB {subject} {inbox} {len(body)}\r\n{body}\r\n".encode())
-            while not (found := re.search(rf"MSG {inbox} [^\r]*\r\n([^\r]*)\r\n".encode(), self.input)):
-                if not (data := self.socket.recv(65536)):
-                    raise ConnectionError
-                if b"PING\r\n" in data:
-                    self.socket.sendall(b"PONG\r\n")
-                self.input += data
+            self.connection.send(f"PUB {subject} {inbox} {len(body)}\r\n{body}\r\n".encode())
+            while f"MSG {inbox} ".encode() not in (line := self.connection.line(timeout)):
+                if line == b"PING":
+                    self.connection.send(b"PONG\r\n")
+            line = self.connection.line(timeout)
         except TimeoutError:
             return None
-        except OSError:
-            self.socket = None
+        except (OSError, EOFError):
+            self.connection = None
             return None
-        self.input = b""
-        answer: dict[str, Any] = json.loads(found[1]) if found[1].startswith(b"{") else {"error": found[1]}
+        answer: dict[str, Any] = json.loads(line) if line.startswith(b"{") else {"error": line}
         return None if "error" in answer else answer
 
     def insist(self, subject: str, body: str = "", until: Callable[[dict[str, Any]], bool] = bool) -> dict[str, Any]:

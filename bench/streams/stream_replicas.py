@@ -13,19 +13,20 @@ import os
 import pathlib
 import re
 import signal
-import socket
 import statistics
 import sys
 import threading
 import time
 from collections.abc import Callable
 
+from maintenance_data import frame
 from stream_bench import nats
 from stream_cluster import SETTLE_SECONDS, Client, cluster
 
 # isort: split
 from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
 from server_process import Server, nats_command, reference_server
+from test_jetstream import Asker
 
 RETRY_SECONDS = 0.25
 PACE_SECONDS = 0.005
@@ -83,12 +84,10 @@ def restart_in_turn(servers: list[Server]) -> list[float]:
 
 
 def fill_with_ids(server: Server, count: int) -> None:
-    with socket.create_connection(("127.0.0.1", server.port)) as connection:
-        connection.sendall(b'CONNECT {"verbose":false,"headers":true}\r\n')
+    with Asker(server.port) as connection:
         client = Client([server])
         for first in range(0, count, 10_000):
-            heads = (b"NATS/1.0\r\nNats-Msg-Id: %022d\r\n\r\n" % number for number in range(first, first + 10_000))
-            connection.sendall(b"".join(b"HPUB S %d %d\r\n%s\r\n" % (len(head), len(head), head) for head in heads))
+            connection.send(b"".join(frame("S", "", f"Nats-Msg-Id: {n:022}") for n in range(first, first + 10_000)))
             client.insist("$JS.API.STREAM.INFO.S", until=lambda info: info["state"]["messages"] > first)  # noqa: B023
 
 
