@@ -12,6 +12,7 @@ import time
 TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
 sys.path[:0] = [str(TESTS), str(TESTS / "integration"), str(TESTS / "integration/storage")]
 from driver import cpu_seconds, print_header, print_row
+
 from server_process import Server
 from store_client import StoreClient
 

@@ -23,6 +23,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in
                 ("bench", "bench/leaves", "tests", "tests/integration", "tests/integration/tls")]
 from driver import Figures, orders, print_comparison
+
 from harness import Client, wait_for
 from leaf_bench import nanoseconds_each
 from server_process import Server, free_port, reference_server

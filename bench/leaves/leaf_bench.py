@@ -22,8 +22,9 @@ from collections.abc import Iterator
 
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
 sys.path[:0] = [str(TESTS.parent / "bench"), str(TESTS), str(TESTS / "transcripts")]
-import s2_framing
 from driver import Figures, cpu_seconds, print_comparison, run_rounds
+
+import s2_framing
 from server_process import PATIENCE_SECONDS, Server, reference_server
 
 COMPRESSIONS = {"default compression": "", "compression off": "compression: off"}

@@ -30,6 +30,7 @@ from typing import Any, NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from driver import Figures, cpu_seconds, figure_names, median_ratios, medians, print_header, print_row, run_rounds
+
 from fleet import Failed, Fleet
 
 # isort: split

@@ -11,6 +11,7 @@ from stream_cluster import SETTLE_SECONDS, Client
 
 # isort: split
 from driver import cpu_seconds
+
 from server_process import Server
 from test_jetstream import Asker
 

@@ -20,8 +20,9 @@ from typing import NamedTuple
 from stream_cluster import Client, cluster
 
 # isort: split
-import store_variation
 from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
+
+import store_variation
 from server_process import Server, free_port, nats_command, reference_server
 from test_jetstream import Asker
 

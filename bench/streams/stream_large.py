@@ -18,6 +18,7 @@ from maintenance_data import pull
 
 # isort: split
 from driver import Figures, cpu_seconds, print_header, print_medians, run_rounds
+
 from server_process import Server, reference_server
 from test_jetstream import Asker
 

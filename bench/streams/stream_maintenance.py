@@ -21,6 +21,7 @@ from stream_cluster import TESTS, cluster
 
 # isort: split
 from driver import Figures, print_header, print_medians, run_rounds
+
 from server_process import Server, reference_server
 
 

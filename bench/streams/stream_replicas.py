@@ -25,6 +25,7 @@ from stream_cluster import SETTLE_SECONDS, Client, cluster
 
 # isort: split
 from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
+
 from server_process import Server, nats_command, reference_server
 from test_jetstream import Asker
 

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/storage")]
 from driver import cpu_seconds, print_header, print_row
+
 from server_process import Server, reference_server
 from store_client import StoreClient
 

@@ -20,6 +20,7 @@ from stream_cluster import Client, cluster
 
 # isort: split
 from driver import Figures, medians, print_header, print_row, run_rounds
+
 from server_process import Server
 
 SHARDS = (1, 4)

@@ -28,6 +28,7 @@ from typing import Any
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration/tls")]
 from driver import Figures, cpu_seconds, orders, print_header, print_row
+
 from server_process import Server, reference_server
 from stream_cluster import Client, cluster
 from tls_pki import Cert, authority, bundle, pair, trusting

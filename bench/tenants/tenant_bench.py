@@ -18,8 +18,9 @@ from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/tenants")]
-from deployments import Connection, Operator, Static
 from driver import Figures, cpu_seconds, print_comparison, run_rounds
+
+from deployments import Connection, Operator, Static
 from server_process import Server, reference_server
 from tenancy import SERVICE, STREAM, Account, Export, Import, User
 

@@ -23,6 +23,7 @@ from typing import NamedTuple
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
 sys.path[:0] = [str(TESTS.parent / "bench"), str(TESTS), str(TESTS / "integration")]
 from driver import print_header, print_row
+
 from harness import wait_for
 from server_process import Server, free_port
 from test_jetstream import Asker

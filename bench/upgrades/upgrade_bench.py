@@ -27,9 +27,10 @@ from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / folder) for folder in ("bench", "tests", "tests/integration", "tests/integration/tls")]
+from driver import print_header, print_row
+
 import tls_peers
 import tls_pki
-from driver import print_header, print_row
 from harness import wait_for
 from numbered_load import Counts, Load
 from server_process import Server, free_port

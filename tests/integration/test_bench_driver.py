@@ -7,6 +7,7 @@ import pytest
 
 sys.path += [str(pathlib.Path(__file__).parents[2] / folder) for folder in ("bench", "bench/streams")]
 import driver
+
 import stream_cluster
 from harness import PATIENCE_SECONDS, Client
 
