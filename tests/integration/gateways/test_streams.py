@@ -1,6 +1,7 @@
 """Each region has its own JetStream, which the others reach by its name. Some cases also run with nats-server."""
 import json
 import os
+import time
 import uuid
 
 import pytest
@@ -25,6 +26,7 @@ from upgrades import upgrade
 
 replicated = pytest.mark.skipif("MARTLET_WITHOUT_REPLICATION" in os.environ, reason="built without replication")
 V2 = "feature_flags {js_ack_fc_v2: true}"
+BARRIER_SECONDS = 0.5  # then an answer stops waiting for the other regions
 TOPS = {
     "plain": lambda region: with_streams(),
     "long acks": lambda region: with_streams(more=V2),
@@ -296,6 +298,32 @@ def test_a_pull_that_comes_before_its_consumer_is_served(stage):
         return status_of(client.ask(f"{client.prefix}CONSUMER.MSG.NEXT.S.{name}", b"1")) != "503"
 
     wait_for(is_served, "a delivery")  # the creation can take longer than a pull waits
+
+
+@pytest.mark.parametrize(("mix", "replicas"), [("M-M", 1), pytest.param("M-MMM", 3, marks=replicated)])
+def test_a_publish_does_not_overtake_the_subjects_of_its_stream(stage, mix, replicas):
+    world = start(stage, mix, only_in("west"), relays=True)
+    client = Visitor(world.servers[0], "west")
+    # The interest of the west returns on this link. Its answers take the other one.
+    for relay in world.relays["east", "west"]:
+        relay.delay = 0.05
+
+    def is_stored():
+        name = uuid.uuid4().hex
+        for operation in ("CREATE", "UPDATE"):
+            subject, begin = f"{name}.{operation}", time.monotonic()
+            client.api(f"STREAM.{operation}.{name}", name=name, subjects=[subject], num_replicas=replicas,
+                       storage="memory")
+            may_have_timed_out = time.monotonic() - begin >= BARRIER_SECONDS
+            ack = client.ask(subject)
+            if status_of(ack) == "503":
+                assert may_have_timed_out, f"no responders after {operation}"
+                return False
+            assert "error" not in json.loads(ack.body)
+        return True
+
+    for _ in range(3):
+        wait_for(is_stored, "a stream that takes its first publishes")
 
 
 def test_a_restricted_user_gains_nothing_by_a_domain(stage):
