@@ -4,11 +4,12 @@ import signal
 
 import pytest
 
-from harness import wait_for
+from harness import PATIENCE_SECONDS, expect_delivery, wait_for
 from mqtt_stage import PERSISTENT, config, metric, state, wait_for_state
 from mqtt_wire import PUBCOMP, PUBREC, PUBREL, field, packet, publish_packet
 from store_client import StoreClient
 
+WILL_CLAIM_SECONDS = 20  # until the next attempt to store a will
 versions = pytest.mark.parametrize("version", [4, 5])
 
 
@@ -205,6 +206,31 @@ def stored(client, stream):
             return
         sequence = int(reply.headers.split("Nats-Sequence: ")[1].split()[0]) + 1
         yield sequence, reply.body
+
+
+def test_a_refused_will_is_stored_later_unless_its_device_is_back(server, device):
+    one = server(config=config())
+    plain, watcher = device(one, "plain"), device(one, "watcher")
+    plain.subscribe("will")
+    watcher.subscribe("will", 1)
+    with StoreClient(one.port) as client:
+        def has_tried_all():
+            wills = [json.loads(body)["martlet"].get("will") for _, body in stored(client, "$MQTT_sess")]
+            return all(will.get("failures") for will in wills if will)
+
+        settings = client.api("STREAM.INFO.$MQTT_msgs")["config"]
+        client.api("STREAM.UPDATE.$MQTT_msgs", **settings | {"max_msg_size": 1})
+        for name in ("back", "gone"):
+            device(one, name, clean=False, will=("will", name.encode(), 1)).close()
+            assert plain.message().payload == name.encode()
+        wait_for(has_tried_all, "the refusals")
+        back = device(one, "back", clean=False)
+        client.api("STREAM.UPDATE.$MQTT_msgs", **settings)
+    watcher.sock.settimeout(WILL_CLAIM_SECONDS + PATIENCE_SECONDS)
+    expect_delivery(watcher.message().payload == b"gone", "the will of a device that is back")
+    back.publish("will", b"end", 1)
+    for reader in (plain, watcher):
+        expect_delivery(reader.message().payload == b"end", "one will too many")
 
 
 def test_a_delayed_will(broker, device):
