@@ -80,7 +80,7 @@ std::string ServerManual() {
       out += ".SS " + Roff(group) + "\n";
     }
     out += ".TP\n.B " + Roff(DashedNames(flag, ", ")) + (flag.takes_value ? " \\fIvalue\\fR" : "") +
-           "\n" + Roff(flag.help) + (flag.supported ? "" : " (not supported yet)") + "\n";
+           "\n" + Roff(flag.help) + "\n";
   }
   out +=
       ".SH SIGNALS\n"
