@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -117,6 +118,9 @@ class Host {
   virtual bool WantAccount(const std::string& /*name*/, bool /*has_streams*/) { return false; }
 
   // For a server with gateways.
+  /// Calls `done` when all clusters know the subscriptions so far, or that has timed out. The
+  /// engine lasts until then.
+  virtual void AwaitClusters(AccountId /*account*/, const std::function<void()>& done) { done(); }
   /// Whether requests with this prefix, such as `$JS.west.API`, go to another cluster.
   virtual bool IsBehindGateway(AccountId /*account*/, const std::string& /*api*/) { return false; }
   /// Looks at about kWalkedFilters filters from a place on, and returns the next place. Both the

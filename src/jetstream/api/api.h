@@ -55,10 +55,12 @@ class ApiAnswer {
   /// The same for a request that was not looked at. `always` is JSON text behind the error.
   void Refuse(const ApiError& error, std::string_view always);
   bool failed() const { return failed_; }
-  /// Whether its client may now publish on subjects that were not a stream's before.
+  /// Whether its client may now publish on subjects that other clusters do not know yet.
   bool confirms_subjects() const {
-    return !failed_ && (type_ == "stream_create" || type_ == "stream_update");
+    return !failed_ && !are_subjects_known_ &&
+           (type_ == "stream_create" || type_ == "stream_update");
   }
+  void set_subjects_known() { are_subjects_known_ = true; }
   json::Writer& json() { return json_; }
   std::string_view Finish();
   /// A whole block, or empty.
@@ -78,6 +80,7 @@ class ApiAnswer {
   std::string body_;
   json::Writer json_{body_};
   bool failed_ = false;
+  bool are_subjects_known_ = false;
   bool silent_ = false;
   bool deferred_ = false;
 };

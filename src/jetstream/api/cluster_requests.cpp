@@ -246,7 +246,7 @@ void AnswerPerformed(Stream& stream, note::Request request) {
         stream.context().outbox.Send({.account = message.account,
                                       .subject = request.reply,
                                       .body = answer.Finish(),
-                                      .follows_interest = true});
+                                      .follows_interest = request.token == 0});
       return;
     }
     const bool creates = type == "stream_create";
@@ -258,6 +258,7 @@ void AnswerPerformed(Stream& stream, note::Request request) {
     }
     ApiAnswer answer(type);
     WriteStreamInfo(stream, answer.json(), true);
+    if (request.token != 0) answer.set_subjects_known();  // by PerformedRequests::Take()
     if (creates) answer.json().Member("did_create", true);
     Context& context = stream.context();
     if (!request.is_system) return SendAnswer(stream.account(), context, message, answer);

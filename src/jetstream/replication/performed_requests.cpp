@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
 
@@ -38,6 +39,14 @@ void PerformedRequests::Repeat() {
     if (now >= sent.until || IsAnswered(sent.request) || stream == nullptr ||
         !TakesRepeats(*stream)) {
       sent_bytes_ -= sent.request.bytes();
+      continue;
+    }
+    const auto is_there = [&](ServerId id) {
+      return id == cluster_.self() || cluster_.servers().IsReachable(id);
+    };
+    if (std::ranges::none_of(stream->Servers(), is_there)) {
+      sent_bytes_ -= sent.request.bytes();
+      cluster_.router().Refuse(std::move(sent.request));
       continue;
     }
     for (const ServerId server : stream->Servers()) cluster_.notes().Send(server, sent.request);
@@ -73,13 +82,30 @@ bool PerformedRequests::AwaitsReplyInterest(const Waiting& waiting) const {
                                                waiting.since + RequestRouter::kReplyInterestMs);
 }
 
+// Before the answer and its receipt, so that the next leader answers if this one fails meanwhile.
+bool PerformedRequests::AwaitsClusters(const Context& turn, const StreamKey& key,
+                                       Waiting& waiting) {
+  if (waiting.request.token == 0 || turn.stream == nullptr || turn.settings.gateway_name.empty())
+    return false;
+  if (waiting.clusters_know == nullptr) {
+    waiting.clusters_know = std::make_shared<bool>();
+    turn.host.AwaitClusters(turn.stream->account_id(), [this, key, know = waiting.clusters_know] {
+      *know = true;
+      if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
+    });
+  }
+  return !*waiting.clusters_know;
+}
+
 std::vector<note::Request> PerformedRequests::Take(Context& turn, const StreamKey& key,
                                                    uint64_t config_version) {
   std::vector<note::Request> requests;
   const auto found = waiting_.empty() ? waiting_.end() : waiting_.find(key);
   if (found == waiting_.end()) return requests;
   std::erase_if(found->second, [&](Waiting& one) {
-    if (one.request.config_version > config_version || AwaitsReplyInterest(one)) return false;
+    if (one.request.config_version > config_version || AwaitsReplyInterest(one) ||
+        AwaitsClusters(turn, key, one))
+      return false;
     waiting_bytes_ -= one.request.bytes();
     if (IsAnswered(one.request)) return true;
     if (const uint64_t token = one.request.token; token != 0) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "jetstream/replication/notes.h"
@@ -32,7 +33,8 @@ class PerformedRequests {
   void Send(const Assignment& stream, note::Request request);
 
   void OnRequest(note::Request request);
-  /// Those up to that version, which `turn` must answer.
+  /// Those up to that version, which `turn` must answer. All clusters know the subjects for one
+  /// with a token.
   std::vector<note::Request> Take(Context& turn, const StreamKey& key, uint64_t config_version);
   bool Has(const StreamKey& key) const { return waiting_.contains(key); }
   /// Whether this server may have to answer any.
@@ -49,7 +51,8 @@ class PerformedRequests {
   struct Waiting {
     note::Request request;
     uint64_t since = 0;
-    bool awaits_interest = true;  // in its reply
+    bool awaits_interest = true;               // in its reply
+    std::shared_ptr<bool> clusters_know = {};  // the stream's subjects; null: nobody has asked
   };
   struct Sent {
     StreamKey key;
@@ -60,6 +63,7 @@ class PerformedRequests {
 
   bool IsAnswered(const note::Request& request) const;
   bool AwaitsReplyInterest(const Waiting& waiting) const;
+  bool AwaitsClusters(const Context& turn, const StreamKey& key, Waiting& waiting);
   bool TakesRepeats(const Assignment& stream) const;
   void Repeat();
   void SendReceipt(const StreamKey& key, uint64_t token);

@@ -581,16 +581,23 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
                           message.body, message.shown_subject);
 }
 
+void StreamPort::AwaitClusters(subject::AccountId account, const std::function<void()>& done) {
+  if (context_.gateway == nullptr) return done();
+  ++held_responses_;
+  context_.barriers->AwaitClusters(account, [this, done] {
+    --held_responses_;
+    done();
+    Service::WantWork();
+  });
+}
+
 // Routes and leaf links carry a response behind the interest. Gateways carry them apart.
 void StreamPort::RespondAfterInterest(const jetstream::Outgoing& response) {
-  ++held_responses_;
-  context_.barriers->AwaitClusters(
+  AwaitClusters(
       response.account,
       [this, account = response.account, subject = std::string(response.subject),
        headers = std::string(response.headers), body = std::string(response.body)] {
-        --held_responses_;
         Publish({.account = account, .subject = subject, .headers = headers, .body = body});
-        Service::WantWork();
       });
 }
 

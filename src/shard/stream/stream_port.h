@@ -70,7 +70,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// Whether the control shard should not hear yet that a reload or Stop() is done. It waits for no
   /// more than a second, or five while leaders hand over.
   bool holds_control() const {
-    return control_timer_.armed() && !handover_.holds() && !engine_->is_settled();
+    return control_timer_.armed() && !handover_.holds() &&
+           (!engine_->is_settled() || (is_stopping_ && held_responses_ > 0));
   }
   /// About the bytes that the stored messages of the whole server take in memory.
   int64_t MessageMemory() const;
@@ -144,6 +145,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   }
   bool IsCongested() override { return context_.outbox.blocked(); }
   const base::MemoryGuard& Memory() override { return context_.outbox.interconnect().memory(); }
+  void AwaitClusters(subject::AccountId account, const std::function<void()>& done) override;
   uint64_t FenceRoutes() override;
   bool HasPassed(uint64_t fence) override { return fences_.AllPassed(fence); }
   bool IsDiskHung() override { return requests_.is_hung(); }
