@@ -36,20 +36,18 @@ void PerformedRequests::Repeat() {
     Sent sent = std::move(sent_.front());
     sent_.pop_front();
     const auto stream = cluster_.state().Find(sent.key);
-    if (now >= sent.until || IsAnswered(sent.request) || stream == nullptr ||
-        !TakesRepeats(*stream)) {
-      sent_bytes_ -= sent.request.bytes();
-      continue;
-    }
-    const auto is_there = [&](ServerId id) {
+    const std::vector<ServerId> servers =
+        stream == nullptr ? std::vector<ServerId>() : stream->Servers();
+    const bool is_gone = std::ranges::none_of(servers, [&](ServerId id) {
       return id == cluster_.self() || cluster_.servers().IsReachable(id);
-    };
-    if (std::ranges::none_of(stream->Servers(), is_there)) {
+    });
+    if (now >= sent.until || IsAnswered(sent.request) || (!is_gone && !TakesRepeats(*stream))) {
       sent_bytes_ -= sent.request.bytes();
-      cluster_.router().Refuse(std::move(sent.request));
+      if (is_gone && !IsAnswered(sent.request)) cluster_.router().Refuse(std::move(sent.request));
       continue;
     }
-    for (const ServerId server : stream->Servers()) cluster_.notes().Send(server, sent.request);
+    if (is_gone) sent.until = now;  // one more round, for a receipt that is on its way
+    for (const ServerId server : servers) cluster_.notes().Send(server, sent.request);
     sent.due = now + kRepeatMs;
     sent_.push_back(std::move(sent));
   }
