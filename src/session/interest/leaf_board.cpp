@@ -163,13 +163,16 @@ void LeafBoard::ContinueWalk() {
   const bool has_ended = walk_.Continue(context_.index, [&](const subject::Filter& filter) {
     Table* const table = Find(filter.account());
     if (table == nullptr || table->complete_after <= walks_) return;
-    table->interest.AsExisting([&] {
+    const auto set = [&] {
       if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
       const PeerInterest found = PeerInterest::Of(filter);
       // Its shard has reported it already, with the depths that the index lacks.
       if (!table->interest.IsImported(found.share, found.subject, found.queue))
         OnPeerInterest(found);
-    });
+    };
+    // These go ahead of this server's own. So a peer that finds its loop subject closes the new
+    // link before it passes ours on, which would close an old link too.
+    filter.text().starts_with(leaf::kLoopPrefix) ? set() : table->interest.AsExisting(set);
   });
   if (!has_ended) return;
   if (++walks_ < walks_wanted_)
