@@ -33,7 +33,7 @@ simulator = executable('simulator', 'deployment.cpp', 'faults.cpp', 'main.cpp', 
   link_depends: simulator_wraps,
   dependencies: [precompiled_dep, server_dep], override_options: cold_options + one_block)
 
-foreach part : ['1/2', '2/2']
+foreach part : ['1/4', '2/4', '3/4', '4/4']
   test('simulator_' + part[0], python3,
     args: [pytest, files('test_simulator.py'), '--simulator', simulator, '--part', part],
     suite: ['integration', 'always'])
