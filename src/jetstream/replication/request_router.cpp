@@ -32,6 +32,11 @@ bool HasNamedConsumer(const Context& turn, const RequestTarget& target) {
          turn.stream->consumers().Find(std::string(target.consumer)) != nullptr;
 }
 
+// The clock of the timers leaves out a freeze.
+uint64_t WallMs(Cluster& cluster) {
+  return static_cast<uint64_t>(cluster.engine().host.Now() / kMillisecondNs);
+}
+
 bool IsForStreamShard(const RequestTarget& target) {
   return target.is_stream && target.scope != Scope::kChange;
 }
@@ -173,7 +178,7 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
                     : cluster_.shared_meta().PredatesLeader(sender);
   if (leads_meta && meta_term_.is_inherited && cluster_.shared_meta().PredatesLeader(sender)) {
     if (meta_requests.TakeInherited(RequestKey(account, message))) return nullptr;
-    is_old = false;
+    is_old = WasAway();
   }
   const bool is_recent = is_for_meta && !leads_meta;
   if (is_recent) Remember(account, message);
@@ -228,6 +233,11 @@ void RequestRouter::ForgetRecent(uint64_t up_to) {
   }
 }
 
+bool RequestRouter::WasAway() const {
+  const uint64_t now = cluster_.engine().timers.now();
+  return WallMs(cluster_) >= away_from_ || now < was_away_until_;
+}
+
 void RequestRouter::FollowMetaTerm() {
   const uint64_t now = cluster_.engine().timers.now();
   MetaRequests& meta_requests = cluster_.engine().directory.meta_requests();
@@ -254,6 +264,7 @@ void RequestRouter::FollowMetaTerm() {
       meta_requests.Add(RequestKey(*account, message), now);
     } else if (!meta_requests.TakeInherited(RequestKey(*account, message)) && is_sure) {
       kept.until = now + kKeepMs;
+      kept.is_own = !WasAway();
       Keep(std::move(kept));
     }
   }
@@ -410,6 +421,9 @@ void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> r
 void RequestRouter::Tick() {
   const uint64_t now = cluster_.engine().timers.now();
   RequestLedger& ledger = cluster_.receipts().ledger();
+  if (WallMs(cluster_) >= away_from_) was_away_until_ = now + 2 * MetaRequests::kRememberedMs;
+  if (cluster_.shared_meta().view().is_current)
+    away_from_ = WallMs(cluster_) + MetaRequests::kRememberedMs;
   deleted_.Expire(now);
   updated_.Expire(now);
   const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };

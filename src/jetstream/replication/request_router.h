@@ -122,6 +122,9 @@ class RequestRouter {
   /// If this server has become the meta leader, or has stayed it, it takes what the transfer has
   /// left.
   void FollowMetaTerm();
+  /// Whether this server was frozen or cut off lately. What it has just heard may then be older
+  /// than all that the note of a transfer lists as performed.
+  bool WasAway() const;
   void ForgetRecent(uint64_t up_to);
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
              const Incoming& message);
@@ -144,6 +147,8 @@ class RequestRouter {
   size_t recent_bytes_ = 0;
   bool has_recent_streams_ = false;  // or a wave of creations would search itself
   MetaRequests::Term meta_term_;
+  uint64_t away_from_ = UINT64_MAX;  // unless it is current with the meta group again before
+  uint64_t was_away_until_ = 0;
   std::map<uint64_t, Heard> heard_;  // by a hash of the request
   uint64_t heard_swept_at_ = 0;
   uint64_t heard_is_full_until_ = 0;
