@@ -36,7 +36,7 @@ control_sources = files(
   'upgrade/upgrade_service.cpp',
   'upgrade/upgrader.cpp',
   'upgrade/upgrader_record.cpp',
-  'work/job_threads.cpp',
-  'work/layer_tasks.cpp',
-  'work/password_checker.cpp',
-  'work/stapler.cpp')
+  'jobs/job_threads.cpp',
+  'jobs/layer_tasks.cpp',
+  'jobs/password_checker.cpp',
+  'jobs/stapler.cpp')

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "control/account/account_lookups.h"
-#include "control/work/job_threads.h"
+#include "control/jobs/job_threads.h"
 #include "resolver/store.h"
 
 namespace martlet::control {

@@ -12,7 +12,7 @@
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "cluster/events.h"
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 #include "io/loop.h"
 
 namespace martlet::control {

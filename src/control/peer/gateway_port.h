@@ -9,10 +9,10 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "control/jobs/worker.h"
 #include "control/peer/cluster_port.h"
 #include "control/peer/connector.h"
 #include "control/peer/links.h"
-#include "control/work/worker.h"
 #include "delivery/shard_outbox.h"
 #include "gateway/gateways.h"
 #include "handover/fields.h"

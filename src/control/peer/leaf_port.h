@@ -10,8 +10,8 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
+#include "control/jobs/worker.h"
 #include "control/peer/connector.h"
-#include "control/work/worker.h"
 #include "delivery/shard_outbox.h"
 #include "handover/fields.h"
 #include "io/loop.h"

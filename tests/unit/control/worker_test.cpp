@@ -1,4 +1,4 @@
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 
 #include <atomic>
 #include <latch>

@@ -1,4 +1,4 @@
-#include "control/work/job_threads.h"
+#include "control/jobs/job_threads.h"
 
 #include <utility>
 

@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/timer_wheel.h"
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 #include "io/loop.h"
 #include "session/server_settings.h"
 #include "transport/stapling.h"

@@ -5,7 +5,7 @@
 
 #include "auth/password_queue.h"
 #include "base/timer_wheel.h"
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "session/login/client_login.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <functional>
 
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 #include "io/loop.h"
 
 namespace martlet::control {

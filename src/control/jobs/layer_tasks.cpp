@@ -1,4 +1,4 @@
-#include "control/work/layer_tasks.h"
+#include "control/jobs/layer_tasks.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "control/work/stapler.h"
+#include "control/jobs/stapler.h"
 
 #include <algorithm>
 #include <chrono>

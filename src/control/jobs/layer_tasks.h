@@ -8,7 +8,7 @@
 
 #include "base/heap_trim.h"
 #include "base/log.h"
-#include "control/work/worker.h"
+#include "control/jobs/worker.h"
 #include "delivery/shard_outbox.h"
 #include "io/loop.h"
 #include "shard/control_messages.h"

@@ -1,4 +1,4 @@
-#include "control/work/password_checker.h"
+#include "control/jobs/password_checker.h"
 
 #include <memory>
 #include <utility>
