@@ -20,6 +20,7 @@
 #include "raft/types.h"
 #include "shard/shard.h"
 #include "shard/stream/open_store.h"
+#include "shard/stream/stream_report.h"
 #include "subject/ack_mark.h"
 
 namespace martlet::shard {
@@ -399,21 +400,7 @@ void StreamPort::Answer(const SnapshotRecord& record) {
   const monitor::StreamQuestion& question = record.piece->stream_question;
   const auto send = [this, record](jetstream::Report report) {
     record.piece->ClearAnswer();
-    monitor::StreamAnswer& answer = record.piece->stream_answer;
-    answer.accounts = std::move(report.accounts);
-    answer.missing = std::move(report.missing);
-    answer.meta_error = std::move(report.meta_error);
-    answer.meta_cluster = std::move(report.meta_cluster);
-    answer.raft_groups = std::move(report.raft_groups);
-    answer.led_streams = report.led_streams;
-    answer.led_consumers = report.led_consumers;
-    answer.listing = std::move(report.listing);
-    answer.unlisted = std::move(report.unlisted);
-    answer.diagnoses = std::move(report.diagnoses);
-    answer.stop_reasons = std::move(report.stop_reasons);
-    for (const jetstream::OfflineStream& stream : report.offline) {
-      answer.offline.push_back({stream.account, stream.name, stream.Describe()});
-    }
+    FillStreamAnswer(std::move(report), record.piece->stream_answer);
     context_.outbox.SendPlain(context_.outbox.interconnect().control(), record);
   };
   if (!serves_) {
@@ -424,26 +411,7 @@ void StreamPort::Answer(const SnapshotRecord& record) {
     }
     return send(std::move(report));
   }
-  engine_->MakeReport({.account = question.account,
-                       .stream = question.stream,
-                       .consumer = question.consumer,
-                       .accounts = question.accounts,
-                       .streams = question.streams,
-                       .consumers = question.consumers,
-                       .config = question.config,
-                       .raft = question.raft,
-                       .group_names = question.group_names,
-                       .led_only = question.led_only,
-                       .offset = question.offset,
-                       .limit = question.limit,
-                       .is_health_check = question.is_health_check,
-                       .metrics = question.metrics,
-                       .diagnoses = question.diagnoses,
-                       .exporter_names = question.exporter_names,
-                       .streams_max = question.streams_max,
-                       .consumers_max = question.consumers_max,
-                       .selection = question.selection},
-                      send);
+  engine_->MakeReport(ReportRequestOf(question), send);
 }
 
 void StreamPort::WakeShard(unsigned shard) {
