@@ -184,6 +184,7 @@ class Shard {
 
   bool reads_rings() const { return streams_ == nullptr || streams_->takes_input(); }
   bool streams_lag() const { return streams_ != nullptr && streams_->holds_control(); }
+  bool StreamsMayStop() const { return streams_ == nullptr || streams_->AgreesToStop(); }
   bool has_frames() const {
     return streams_ != nullptr ? streams_->has_frames() : routes_.has_frames();
   }

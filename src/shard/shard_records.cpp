@@ -239,7 +239,7 @@ bool Shard::AreClientsGone() const {
 
 // In the turn after the last of them: what they sent to other shards is there by then.
 void Shard::TellClientsGone() {
-  if (clients_gone_told_ || !AreClientsGone() || streams_lag()) return;
+  if (clients_gone_told_ || !AreClientsGone() || !StreamsMayStop()) return;
   clients_gone_told_ = true;
   Tell(RecordKind::kClientsGone);
 }

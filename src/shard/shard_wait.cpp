@@ -71,7 +71,7 @@ int64_t Shard::TimeUntilDue() const {
       !departures_.empty() || !context_.services_at_work.empty()) {
     return 0;
   }
-  if (stopping_ && !clients_gone_told_ && AreClientsGone() && !streams_lag()) return 0;
+  if (stopping_ && !clients_gone_told_ && AreClientsGone() && StreamsMayStop()) return 0;
   int64_t timeout_ns = -1;
   if (const uint64_t next = context_.timers.NextTick();
       next != UINT64_MAX && !handover_.is_frozen()) {

@@ -1,4 +1,4 @@
-// Keeps the stream shards in step during an upgrade.
+// Keeps the stream shards in step during an upgrade or a stop.
 #pragma once
 
 #include <atomic>
@@ -43,12 +43,21 @@ class ShardAgreement {
   void NoteBack() { --away_; }
   bool any_away() const { return away_ > 0; }
 
+  /// A shard that may stop can get a new stream while the others still hand over. Returns true for
+  /// the call after which all may stop; that is final.
+  bool NoteMayStop(bool may) {
+    return (may ? ++may_stop_ : --may_stop_) == shards_ && !all_may_stop_.exchange(true);
+  }
+  bool all_may_stop() const { return all_may_stop_; }
+
  private:
   const unsigned shards_;
   std::atomic<unsigned> idle_{0};
   std::atomic<unsigned> gone_{0};
   std::atomic<unsigned> loaded_{0};
   std::atomic<unsigned> away_{0};
+  std::atomic<unsigned> may_stop_{0};
+  std::atomic<bool> all_may_stop_{false};
   std::atomic<uint64_t> round_{0};
 };
 

@@ -146,6 +146,18 @@ void StreamPort::Stop() {
   transfers_end_ms_ = context_.timers.now() + kTransfersTimeoutMs;
 }
 
+bool StreamPort::AgreesToStop() {
+  jetstream::ShardAgreement& agreement = directory_.agreement();
+  const bool may = !holds_control();
+  if (std::exchange(may_stop_, may) != may && agreement.NoteMayStop(may)) {
+    for (unsigned shard = 0; shard < directory_.shards(); ++shard) {
+      if (shard != stream_shard() && directory_.Post(shard, [](jetstream::EngineContext&) {}))
+        WakeShard(shard);
+    }
+  }
+  return may && (agreement.all_may_stop() || !control_timer_.armed());
+}
+
 // Leaders that are on their way get more time than those that find no successor.
 void StreamPort::OnControlTimeout() {
   constexpr uint64_t kLookMs = 100;

@@ -73,6 +73,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
     return control_timer_.armed() && !handover_.holds() &&
            (!engine_->is_settled() || (is_stopping_ && held_responses_ > 0));
   }
+  /// After Stop(), until it returns true: whether no stream shard holds the control shard.
+  bool AgreesToStop();
   /// About the bytes that the stored messages of the whole server take in memory.
   int64_t MessageMemory() const;
   /// Begins to close all files. Returns whether that has ended.
@@ -211,6 +213,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   std::vector<std::string> cut_off_;  // also while there is no engine
   bool is_leaving_ = false;           // in lame duck mode
   bool is_stopping_ = false;
+  bool may_stop_ = false;     // as the other stream shards know
   bool awaits_mesh_ = false;  // the engine takes messages, but has no turns
   bool is_muted_ = false;     // the store may be a copy, so nothing reaches or leaves the engine
   uint64_t transfers_end_ms_ = 0;
