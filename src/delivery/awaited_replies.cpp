@@ -47,13 +47,17 @@ void AwaitedReplies::Add(const Request& request, std::string& subject) {
     MakeRoom(request.importer);
 }
 
+inline void AwaitedReplies::OpenInbox(subject::AccountId account) {
+  if (Subscription*& inbox = inboxes_[account]; inbox == nullptr) [[unlikely]]
+    inbox = &core_.import_host->OpenInbox(account, prefix_ + std::string(kCommonInbox) + ">");
+}
+
 // Without a subject of its own it uses the common inbox.
 inline void AwaitedReplies::Attract(Entry& entry, std::string_view own_subject) {
   if (!own_subject.empty()) {
     entry.inbox = &core_.import_host->OpenInbox(entry.answered_in(), own_subject);
-  } else if (Subscription*& inbox = inboxes_[entry.answered_in()]; inbox == nullptr) [[unlikely]] {
-    inbox = &core_.import_host->OpenInbox(entry.answered_in(),
-                                          prefix_ + std::string(kCommonInbox) + ">");
+  } else {
+    OpenInbox(entry.answered_in());
   }
   if (!sweep_timer_.armed()) core_.timers.Arm(sweep_timer_, kSweepMs);
 }
@@ -184,7 +188,11 @@ void AwaitedReplies::Export(handover::Writer& out) {
       }
     }
   }
-  if (core_.import_host != nullptr) core_.import_host->ExportTracking(out);
+  if (core_.import_host == nullptr) return;
+  core_.import_host->ExportTracking(out);
+  // The end of an idle one could reach another cluster behind the next request.
+  const handover::Writer::Group inboxes(out);
+  for (const auto& [account, inbox] : inboxes_) out.Number(account);
 }
 
 void AwaitedReplies::Import(handover::Reader& in) {
@@ -208,9 +216,13 @@ void AwaitedReplies::Import(handover::Reader& in) {
     const auto client = core_.clients.find(id);
     Tie(*entry, client == core_.clients.end() ? nullptr : client->second);
   }
-  if (core_.import_host != nullptr && fields.more())
-    fields.IsolateNext(
-        [&](handover::Reader& tracking) { core_.import_host->ImportTracking(tracking); });
+  if (core_.import_host == nullptr || !fields.more()) return;
+  fields.IsolateNext(
+      [&](handover::Reader& tracking) { core_.import_host->ImportTracking(tracking); });
+  for (handover::Reader inboxes = fields.Group(); inboxes.more();) {
+    const subject::AccountId account = core_.accounts.Read(inboxes);
+    if (inboxes.ok()) OpenInbox(account);
+  }
 }
 
 // Null: it is invalid, or its import has expired meanwhile.

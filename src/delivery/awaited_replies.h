@@ -68,6 +68,7 @@ class AwaitedReplies {
   static constexpr uint64_t kSweepMs = 250;
   static constexpr size_t kSweepSlots = 16384;
 
+  void OpenInbox(subject::AccountId account);
   void Attract(Entry& entry, std::string_view own_subject);
   Entry* ImportEntry(handover::Reader& in);
   void Tie(const Entry& entry, const Recipient* client);
