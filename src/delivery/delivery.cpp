@@ -140,6 +140,9 @@ bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
 bool Delivery::PublishLinked(const Message& message, std::optional<std::string_view> queues,
                              const Source& source, const MatchResult& match) {
   const bool has_groups = !queues || !queues->empty();
+  if (queues && queues->starts_with(kPassedOnMark) && PublishPassedOn(message, *queues, source))
+      [[unlikely]]
+    return true;
   if (message.count > 1 &&
       !(has_groups ? GoesInOne(message, match) : local_.RunGoesInOneToPlain(match))) {
     bool delivered = false;
@@ -165,7 +168,7 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
   std::ranges::sort(named_);
   named_.erase(std::unique(named_.begin(), named_.end()), named_.end());
   for (const MatchResult::Group* const group : named_)
-    delivered |= queues_.DeliverToGroup(*group, message, source);
+    delivered |= queues_.DeliverNamed(*group, match, message, source);
   return Finish(message, source, match) || delivered;
 }
 
@@ -176,10 +179,8 @@ void Delivery::PublishRouted(const Message& message, std::string_view queues, ui
   Source source = {.client = nullptr, .id = route, .shard = core_.shard, .origin = Origin::kRoute};
   if (TakeMark(kForClientsOnly, queues))
     source.origin = source.origin.With(Origin::kIsForClientsOnly);
-  if (queues.starts_with(kPassedOnMark)) [[unlikely]] {
-    source.passed_rank = PeerFanout::TakeRank(queues);
-    if (source.passed_rank != 0) return PublishPassedOn(message, proto::TakeQueue(queues), source);
-  }
+  if (queues.starts_with(kPassedOnMark) && PublishPassedOn(message, queues, source)) [[unlikely]]
+    return;
   const bool in_one = message.count == 1 || (queues.empty() && local_.RunGoesInOneToPlain(match));
   if (in_one) return PublishRoutedOne(message, queues, source, match);
   if (match.plain.empty() && match.leaves.empty() && SpreadRouted(message, queues, source, match))
@@ -226,19 +227,19 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
 }
 
 // The plain subscriptions have had their copy from the first server.
-void Delivery::PublishPassedOn(const Message& run, std::string_view queue, const Source& source) {
+bool Delivery::PublishPassedOn(const Message& run, std::string_view queues, Source source) {
+  if (!PeerFanout::TakePassedOnMark(queues, source)) return false;
+  source.client = nullptr;  // so that a pick takes the mark along
+  const std::string_view queue = proto::TakeQueue(queues);
   for (uint32_t i = 0; i < run.count; ++i) {
     const Message message = run.Part(i, 1);
     const MatchResult& match = core_.cache.Match(message.account, message.subject);
     const MatchResult::Group* const group = match.FindGroup(queue);
-    if (group == nullptr || !(queues_.DeliverOneToGroup(QueueDelivery::ForSecondDraw(*group, match),
-                                                        message, source, 0) ||
-                              queues_.PassOn(*group, match, message, source))) {
+    if (group == nullptr || !queues_.DrawAgain(*group, match, message, source))
       core_.stats.lost_interest.Add();
-    }
-    peers_.SendToTargets(message, source);
     local_.ExpireSubscriptions();
   }
+  return true;
 }
 
 [[gnu::always_inline]] inline void Delivery::OnMessage(const Message& message, const Source& source,

@@ -113,8 +113,8 @@ class Delivery {
                     const subject::MatchResult& match);
   void PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
                         const subject::MatchResult& match);
-  [[gnu::cold]] void PublishPassedOn(const Message& run, std::string_view queue,
-                                     const Source& source);
+  /// False, and nothing done, unless `queues` begins with that mark.
+  [[gnu::cold]] bool PublishPassedOn(const Message& run, std::string_view queues, Source source);
   [[gnu::noinline]] void OnOtherRecord(std::span<const char> record);
   void OnMessage(const Message& message, const Source& source,
                  const subject::PassedFilters& passed);

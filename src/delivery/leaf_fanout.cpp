@@ -151,4 +151,30 @@ const subject::Filter* LeafFanout::Pick(const subject::MatchResult::Group& group
   return picked != nullptr ? picked : NearestGateway(group, message.subject, source);
 }
 
+// Subjects and replies with `$` mean something else on each side.
+bool LeafFanout::MayPassOn(const subject::Filter& filter, const Message& message,
+                           const Source& source) {
+  return TakesPassedOn(filter) && source.passed_links < kPassedLinksMax &&
+         !message.subject.starts_with('$') && !message.reply.starts_with('$');
+}
+
+const subject::Filter* LeafFanout::PickToPassOn(const subject::MatchResult::Group& group,
+                                                const Message& message, const Source& source) {
+  const auto is_allowed = [&](const LeafPeer& peer) {
+    if (peer.gateway != nullptr) return true;
+    const std::string_view origin = message.leaf_origin();
+    const bool returns = IsFromLeaf(source.origin) && source.id == peer.link;
+    return peer.import == nullptr && (returns || origin.empty() || !peer.is_isolated) &&
+           peer.rules->Sends(message.subject, group.queue);
+  };
+  const subject::Filter* picked = nullptr;
+  uint32_t count = 0;
+  for (const subject::Filter* filter : group.leaves) {
+    if (filter->weight() != 0 && MayPassOn(*filter, message, source) &&
+        is_allowed(PeerOf(*filter)) && core_.random.Below(++count) == 0)
+      picked = filter;
+  }
+  return picked;
+}
+
 }  // namespace martlet::delivery

@@ -32,6 +32,12 @@ class LeafFanout {
   /// the message reaches none.
   [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
                                                 const Message& message, const Source& source);
+  /// Whether the link or gateway of that filter can carry the message for a group alone.
+  static bool MayPassOn(const subject::Filter& filter, const Message& message,
+                        const Source& source);
+  /// Draws one of those, wherever the message has come from. Null: there is none.
+  [[gnu::cold]] const subject::Filter* PickToPassOn(const subject::MatchResult::Group& group,
+                                                    const Message& message, const Source& source);
 
   /// Whether imports have led a message from a link or a gateway back to where it has been. The
   /// caller must then drop it. This invalidates matches.

@@ -21,7 +21,8 @@ inline constexpr char kGatewayMark = '\t';
 ///
 /// Who writes: the link's shard. Relaxed, because an old value only decides as a moment before.
 struct GatewayPeer {
-  uint32_t ack_mark = 0;  // see subject/ack_mark.h; set before anybody reads it
+  uint32_t ack_mark = 0;         // see subject/ack_mark.h; set before anybody reads it
+  bool takes_passed_on = false;  // the same
   std::atomic<uint64_t> round_trip_ns = 0;
   std::atomic<bool> shares_plain = false;  // see gateway::StreamTerms
 };
@@ -39,6 +40,7 @@ struct LeafPeer final : subject::Annotation {
   uint64_t link = 0;  // the id of its connection
   bool is_isolated = false;
   bool takes_headers = false;
+  bool takes_passed_on = false;
   std::shared_ptr<const leaf::Rules> rules;
   /// The filter stands in an account from which the link's imports this stream.
   accounts::LinkPointer import;
@@ -58,6 +60,13 @@ using LeafPeerPointer = std::unique_ptr<LeafPeer, ReleaseLeafPeer>;
 /// REQUIRES: filter.leaf() is not null.
 inline const LeafPeer& PeerOf(const subject::Filter& filter) {
   return static_cast<const LeafPeer&>(*filter.leaf());
+}
+
+/// Whether it is of a link or gateway of this server whose peer knows kPassedOnMark.
+inline bool TakesPassedOn(const subject::Filter& filter) {
+  if (filter.leaf() == nullptr) return false;
+  const LeafPeer& peer = PeerOf(filter);
+  return peer.gateway != nullptr ? peer.gateway->takes_passed_on : peer.takes_passed_on;
 }
 
 /// Where to send a message for this filter, so that its route or link gets only one copy.

@@ -85,11 +85,13 @@ inline constexpr std::string_view kPrivateMark = "? ?";
 /// front.
 inline constexpr std::string_view kTransferMark = "^ ^";
 
-/// In front of its group, a message that a server has passed on has this and the receiver's rank,
-/// twice.
+/// In front of its group, a message that a server has passed on has this, the receiver's rank, a
+/// colon and the number of links that it has crossed since, all twice.
 inline constexpr char kPassedOnMark = '~';
 /// Below the rank of every server.
 inline constexpr uint32_t kLowestRank = 1;
+/// Ends the search for a member among clusters that each expect one in the other.
+inline constexpr uint8_t kPassedLinksMax = 8;
 
 /// Removes the mark from the front of a list of queue groups, if it is there.
 constexpr bool TakeMark(std::string_view mark, std::string_view& queues) {
@@ -144,7 +146,9 @@ struct Source {
   /// The message goes only to filters that the match on the publisher's shard is sure to have seen.
   uint64_t as_of = UINT64_MAX;
   Origin origin = Origin::kClient;
-  uint32_t passed_rank = 0;  // of a message that a peer has passed on; see PeerFanout::PassOn()
+  // Of a message that a peer has passed on; see PeerFanout::PassOn().
+  uint8_t passed_links = 0;
+  uint32_t passed_rank = 0;
 
   const OriginRules& rules() const { return kOriginRules[origin.index()]; }
 };

@@ -1,5 +1,6 @@
 #include "delivery/peer_fanout.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/contains_byte.h"
@@ -19,8 +20,9 @@ using subject::RouteKey;
 
 namespace {
 
-std::string PassedOn(uint32_t rank, std::string_view queue) {
-  const std::string mark = kPassedOnMark + std::to_string(rank) + ' ';
+std::string PassedOn(uint32_t rank, const Source& source, std::string_view queue) {
+  const std::string mark =
+      kPassedOnMark + std::to_string(rank) + ':' + std::to_string(source.passed_links) + ' ';
   return mark + mark + std::string(queue);
 }
 
@@ -82,8 +84,18 @@ void PeerFanout::ForgetTargets() {
 
 void PeerFanout::SendPickAgain(const Message& message, const Source& source) {
   for (size_t i = 0; i < targets_used_; ++i)
-    targets_[i].queues = PassedOn(kLowestRank, targets_[i].queues);
+    targets_[i].queues = PassedOn(kLowestRank, source, targets_[i].queues);
   SendToTargets(message, source);
+}
+
+void PeerFanout::PassOnTo(const Filter& filter, const Message& message, const Source& source) {
+  const bool is_marked = filter.rank() != 0 || TakesPassedOn(filter);
+  const uint32_t rank = std::max(filter.rank(), kLowestRank);
+  SharedPayload* shared = nullptr;
+  SendToRoute(filter.route(),
+              is_marked ? PassedOn(rank, source, filter.queue()) : std::string(filter.queue()),
+              message, source, shared);
+  if (shared != nullptr) shared->Release();
 }
 
 void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,
@@ -138,22 +150,25 @@ bool PeerFanout::PassOn(const MatchResult::Group& group, const Message& message,
     if (filter->rank() != 0) consider(*filter);
   }
   if (next == nullptr && (other == nullptr || !have_left)) return false;
-  SharedPayload* shared = nullptr;
-  SendToRoute((next != nullptr ? next : other)->route(),
-              next != nullptr ? PassedOn(next->rank(), group.queue) : std::string(group.queue),
-              message, source, shared);
-  if (shared != nullptr) shared->Release();
+  PassOnTo(next != nullptr ? *next : *other, message, source);
   return true;
 }
 
-uint32_t PeerFanout::TakeRank(std::string_view& queues) {
+bool PeerFanout::TakePassedOnMark(std::string_view& queues, Source& source) {
   std::string_view rest = queues;
   const std::string_view mark = proto::TakeQueue(rest);
+  if (!mark.starts_with(kPassedOnMark) || proto::TakeQueue(rest) != mark) return false;
   uint32_t rank = 0;
-  if (!mark.starts_with(kPassedOnMark) || proto::TakeQueue(rest) != mark) return 0;
-  std::from_chars(mark.data() + 1, mark.data() + mark.size(), rank);
+  const char* const colon = std::from_chars(mark.begin() + 1, mark.end(), rank).ptr;
+  if (rank == 0) return false;
+  uint8_t links = kPassedLinksMax;  // 0.2.0 does not count them
+  if (colon != mark.end()) std::from_chars(colon + 1, mark.end(), links);
+  const bool is_routed = IsRouted(source.origin);
+  source.passed_rank = is_routed ? rank : kLowestRank;
+  source.passed_links =
+      static_cast<uint8_t>(std::min(links, kPassedLinksMax) + (is_routed ? 0 : 1));
   queues = rest;
-  return rank;
+  return true;
 }
 
 void PeerFanout::OnRouted(const MessageRecord& record) {

@@ -50,8 +50,16 @@ class PeerFanout {
   /// `have_left`.
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
               const Source& source, bool have_left);
-  /// Removes the mark of PassOn() from the front, and returns its rank. 0: there is none.
-  static uint32_t TakeRank(std::string_view& queues);
+  /// For the group of that filter, and with the mark if its peer knows that.
+  void PassOnTo(const subject::Filter& filter, const Message& message, const Source& source);
+  /// Moves that mark from the front of `queues` into the source. False: there is none.
+  static bool TakePassedOnMark(std::string_view& queues, Source& source);
+  static bool IsPassedOn(std::string_view queues) {
+    if (!queues.starts_with(kPassedOnMark)) [[likely]]
+      return false;
+    Source unused = {};
+    return TakePassedOnMark(queues, unused);
+  }
   /// A message of another shard for a route of this one.
   void OnRouted(const MessageRecord& record);
   /// Holds or releases a publisher of this shard.

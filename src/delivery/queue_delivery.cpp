@@ -9,6 +9,7 @@
 #include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
 #include "delivery/recipient.h"
+#include "delivery/request_info.h"
 #include "delivery/route_exports.h"
 
 namespace martlet::delivery {
@@ -41,6 +42,8 @@ uint32_t TotalMembers(const MatchResult::Group& group) {
 
 // In the `route` of a bounce, where a pick has its reservation.
 constexpr uint32_t kRefusedByMembers = 1;
+// Of Source::passed_links in the `as_of` of a pick, above any count of messages.
+constexpr unsigned kLinksShift = 56;
 
 bool HasRefusingMember(const MatchResult::Group& group, unsigned shard, const Message& message) {
   for (const Filter* filter : group.filters) {
@@ -59,6 +62,44 @@ bool HasRefusingMember(const MatchResult::Group& group, unsigned shard, const Me
 bool MayBeOvertaken(const MessageRecord& pick, const Recipient* publisher) {
   const bool is_of_run = pick.message.stride != 0;
   return publisher == nullptr || is_of_run || publisher->traffic().in_msgs != pick.as_of;
+}
+
+// Whether a second draw must leave out that link, whoever subscribes behind it.
+bool IsClosedTo(const Filter& filter, const Message& message, const Source& source) {
+  const leaf::Holder holder = PeerOf(filter).holder;
+  if (holder == leaf::Holder::kRoutedLink) return false;
+  if (source.passed_links > kPassedLinksMax) return true;
+  // Such a hub would forget the count.
+  if (holder == leaf::Holder::kUplink && source.passed_links > 0 && !TakesPassedOn(filter))
+    return true;
+  // Each leaf link puts its own account in the place of the caller's. Back at the first server, a
+  // service would take an importer's request for one of its own account.
+  return !IsOfGateway(filter) && !message.leaf_origin().empty() &&
+         MayHaveRequestInfo(message.payload_line(0).substr(0, message.header_bytes));
+}
+
+// Only a Martlet can take a message for a group alone, so this omits the other peers whose plain
+// subscribers have had their copy, even if the group then loses it.
+MatchResult::Group ForSecondDraw(const MatchResult::Group& group, const MatchResult& match,
+                                 const Message& message, const Source& source) {
+  absl::flat_hash_set<subject::RouteKey> served;
+  for (const Filter* plain : match.remote) {
+    if (plain->rank() == 0) served.insert(plain->route());
+  }
+  for (const Filter* plain : match.leaves) {
+    if (plain->rank() == 0) served.insert(TargetOf(*plain));
+  }
+  MatchResult::Group rest = {
+      .queue = group.queue, .filters = group.filters, .shards = group.shards, .stamp = group.stamp};
+  for (const Filter* filter : group.remote) {
+    if (!served.contains(filter->route())) rest.remote.push_back(filter);
+  }
+  for (const Filter* filter : group.leaves) {
+    if (IsClosedTo(*filter, message, source)) continue;
+    if (!served.contains(filter->route()) || LeafFanout::MayPassOn(*filter, message, source))
+      rest.leaves.push_back(filter);
+  }
+  return rest;
 }
 
 }  // namespace
@@ -109,7 +150,9 @@ bool QueueDelivery::FindConditionalTaker(const MatchResult::Group& group, unsign
       .publisher = source.id,
       .tried = tried,
       .publisher_shard = static_cast<uint8_t>(source.shard),
-      .as_of = source.client == nullptr ? source.passed_rank : source.client->traffic().in_msgs,
+      .as_of = source.client == nullptr
+                   ? source.passed_rank | uint64_t{source.passed_links} << kLinksShift
+                   : source.client->traffic().in_msgs,
       .route = reserved,
       .origin = source.origin,
       .queue = group.queue,
@@ -134,6 +177,19 @@ bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Messag
     const Message part = message.Part(i, 1);
     delivered |= DeliverOneToGroup(group, part, source, 0);
     peers_.SendToTargets(part, source);
+  }
+  return delivered;
+}
+
+bool QueueDelivery::DeliverNamed(const MatchResult::Group& group, const MatchResult& match,
+                                 const Message& message, const Source& source) {
+  if (message.count > 1 && !message.is_in_transfer && Spread(group, message, source, false))
+    return true;
+  bool delivered = false;
+  for (uint32_t i = 0; i < message.count; ++i) {
+    const Message part = message.Part(i, 1);
+    delivered |= DeliverToGroup(group, part, source) || PassOn(group, match, part, source);
+    if (message.count > 1) peers_.SendToTargets(part, source);
   }
   return delivered;
 }
@@ -296,11 +352,15 @@ void QueueDelivery::OnQueuePick(const MessageRecord& record) {
 
 void QueueDelivery::OnBounce(const MessageRecord& record) {
   const auto client = core_.clients.find(record.publisher);
-  Recipient* publisher = client == core_.clients.end() ? nullptr : client->second;
-  const Source source = {
-      publisher,     record.publisher,
-      core_.shard,   UINT64_MAX,
-      record.origin, IsRouted(record.origin) ? static_cast<uint32_t>(record.as_of) : 0};
+  const auto links = static_cast<uint8_t>(record.as_of >> kLinksShift);
+  Recipient* publisher = client == core_.clients.end() || links != 0 ? nullptr : client->second;
+  const Source source = {publisher,
+                         record.publisher,
+                         core_.shard,
+                         UINT64_MAX,
+                         record.origin,
+                         links,
+                         IsRouted(record.origin) ? static_cast<uint32_t>(record.as_of) : 0};
   const MatchResult& match = core_.cache.Match(record.message.account, record.message.subject);
   if (const MatchResult::Group* group = match.FindGroup(record.queue)) {
     // It cannot be delivered in order any more, so it shares the fate of the broken connection's
@@ -308,12 +368,8 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
     if (record.kind == RecordKind::kOrphan && MayBeOvertaken(record, publisher)) {
       return core_.stats.lost_interest.Add();
     }
-    const MatchResult::Group rest = ForSecondDraw(*group, match);
-    if (DeliverOneToGroup(rest, record.message, source, record.tried)) {
-      return peers_.SendPickAgain(record.message, source);
-    }
-    if (IsRouted(source.origin) &&
-        PassOn(*group, match, record.message, source, record.route == kRefusedByMembers))
+    if (DrawAgain(*group, match, record.message, source, record.tried,
+                  record.route == kRefusedByMembers))
       return;
   }
   core_.stats.lost_interest.Add();
@@ -324,35 +380,42 @@ void QueueDelivery::OnBounce(const MessageRecord& record) {
   }
 }
 
-MatchResult::Group QueueDelivery::ForSecondDraw(const MatchResult::Group& group,
-                                                const MatchResult& match) {
-  absl::flat_hash_set<subject::RouteKey> served;
-  const auto note = [&](const Filter* plain) {
-    if (plain->rank() == 0) served.insert(TargetOf(*plain));
-  };
-  std::ranges::for_each(match.remote, note);
-  std::ranges::for_each(match.leaves, note);
-  MatchResult::Group rest = {
-      .queue = group.queue, .filters = group.filters, .shards = group.shards, .stamp = group.stamp};
-  for (const Filter* filter : group.remote) {
-    if (!served.contains(filter->route())) rest.remote.push_back(filter);
-  }
-  for (const Filter* filter : group.leaves) {
-    if (!served.contains(filter->route())) rest.leaves.push_back(filter);
-  }
-  return rest;
+bool QueueDelivery::DrawAgain(const MatchResult::Group& group, const MatchResult& match,
+                              const Message& message, const Source& source, ShardSet tried,
+                              bool was_refused) {
+  if (!DeliverOneToGroup(ForSecondDraw(group, match, message, source), message, source, tried))
+    return PassOn(group, match, message, source, was_refused);
+  peers_.SendPickAgain(message, source);
+  return true;
 }
 
 bool QueueDelivery::PassOn(const MatchResult::Group& group, const MatchResult& match,
-                           const Message& message, const Source& source, bool was_refused) {
-  const bool have_left = !was_refused && !HasMembersHere(group, message);
-  const MatchResult::Group rest = ForSecondDraw(group, match);
-  return (IsExported(message, *core_.options) && peers_.PassOn(rest, message, source, have_left)) ||
-         PassOnToLink(rest, message, source, have_left);
+                           const Message& message, Source source, bool was_refused) {
+  const bool is_routed = IsRouted(source.origin);
+  const bool is_linked = IsFromLeaf(source.origin) || IsFromGateway(source.origin);
+  // JetStream has rules of its own for the copies that a hub sends to each member.
+  if (!is_routed && (!is_linked || message.subject.starts_with('$') ||
+                     group.queue.starts_with(subject::kTransferGroup)))
+    return false;
+  if (is_linked) source.passed_links = std::max<uint8_t>(source.passed_links, 1);
+  const bool is_refused = was_refused || HasRefusingMembers(group, message);
+  // Otherwise this server still announces the group, and a peer that takes no mark would choose it
+  // again.
+  const bool have_left =
+      is_routed && !is_refused && std::ranges::none_of(group.leaves, [](const Filter* filter) {
+        return PeerOf(*filter).holder == leaf::Holder::kDownlink;
+      });
+  const MatchResult::Group rest = ForSecondDraw(group, match, message, source);
+  if (IsExported(message, *core_.options) && peers_.PassOn(rest, message, source, have_left))
+    return true;
+  const Filter* link = is_routed ? PickForRouted(rest, message, have_left) : nullptr;
+  if (link == nullptr && !is_refused) link = leaves_.PickToPassOn(rest, message, source);
+  if (link != nullptr) peers_.PassOnTo(*link, message, source);
+  return link != nullptr;
 }
 
-// Members that have not taken the message, but for which this server still announces the group.
-bool QueueDelivery::HasMembersHere(const MatchResult::Group& group, const Message& message) const {
+bool QueueDelivery::HasRefusingMembers(const MatchResult::Group& group,
+                                       const Message& message) const {
   if (HasRefusingMember(group, core_.shard, message)) return true;
   for (const Filter* filter : group.filters) {
     for (unsigned shard = 0; shard < core_.index.shards(); ++shard) {
@@ -360,28 +423,21 @@ bool QueueDelivery::HasMembersHere(const MatchResult::Group& group, const Messag
       if (roster != nullptr && roster->Refuses(message, group.queue)) return true;
     }
   }
-  return std::ranges::any_of(group.leaves, [](const Filter* filter) {
-    return PeerOf(*filter).holder == leaf::Holder::kDownlink;
-  });
+  return false;
 }
 
-// To a hub, or to a link of another kind of server. A routed message does not usually go there.
-bool QueueDelivery::PassOnToLink(const MatchResult::Group& group, const Message& message,
-                                 const Source& source, bool have_left) {
+// A hub, or a link of another kind of server. A routed message does not usually go there.
+const Filter* QueueDelivery::PickForRouted(const MatchResult::Group& group, const Message& message,
+                                           bool have_left) {
   MatchResult::Group links = {.queue = group.queue, .filters = {}, .remote = {}, .leaves = {}};
   for (const Filter* filter : group.leaves) {
-    if (IsOfGateway(*filter)) continue;  // it may have come from there
+    if (IsOfGateway(*filter)) continue;
     if (PeerOf(*filter).holder == leaf::Holder::kUplink || (have_left && filter->rank() == 0))
       links.leaves.push_back(filter);
   }
   const Source unrouted = {
       .client = nullptr, .id = 0, .shard = core_.shard, .origin = Origin::kServer};
-  const Filter* const picked = leaves_.Pick(links, message, unrouted);
-  if (picked == nullptr) return false;
-  SharedPayload* shared = nullptr;
-  peers_.SendToRoute(picked->route(), group.queue, message, source, shared);
-  if (shared != nullptr) shared->Release();
-  return true;
+  return leaves_.Pick(links, message, unrouted);
 }
 
 // Fills `draw_` with the members of this shard that take messages. False when one of them may

@@ -36,7 +36,10 @@ class QueueDelivery {
   /// Returns whether a member was found. The caller sends to the routes that were noted.
   bool DeliverToGroup(const subject::MatchResult::Group& group, const Message& message,
                       const Source& source);
-  /// The same for a single message, without the shards in `tried`.
+  /// The same for a group that a link has named to this server alone, with PassOn() for the rest.
+  bool DeliverNamed(const subject::MatchResult::Group& group, const subject::MatchResult& match,
+                    const Message& message, const Source& source);
+  /// As DeliverToGroup() for a single message, without the shards in `tried`.
   bool DeliverOneToGroup(const subject::MatchResult::Group& group, const Message& message,
                          const Source& source, subject::ShardSet tried);
   /// A run over the members of a group: each message is drawn as if it came alone, but each member
@@ -68,16 +71,16 @@ class QueueDelivery {
   [[gnu::cold]] const Subscription* AnyTaker(const subject::MatchResult::Group& group,
                                              const Message& message, const Source& source);
 
-  /// The group for a second draw. Only a route to a Martlet can carry a message for a group alone,
-  /// so this omits the other routes and the links whose plain subscribers have had their copy.
-  [[gnu::cold]] static subject::MatchResult::Group ForSecondDraw(
-      const subject::MatchResult::Group& group, const subject::MatchResult& match);
-
-  /// For a message from another server that nobody here has taken; see PeerFanout::PassOn(). Those
-  /// that ForSecondDraw() omits do not get it, even if the group then loses it.
+  /// For a single message whose first member was gone, after the plain subscribers have had it.
+  [[gnu::cold]] bool DrawAgain(const subject::MatchResult::Group& group,
+                               const subject::MatchResult& match, const Message& message,
+                               const Source& source, subject::ShardSet tried = 0,
+                               bool was_refused = false);
+  /// For a message from another server that nobody here has taken: to another member of the cluster
+  /// (PeerFanout::PassOn()), or else over a link, even the one that it has come by.
   [[gnu::cold]] bool PassOn(const subject::MatchResult::Group& group,
                             const subject::MatchResult& match, const Message& message,
-                            const Source& source, bool was_refused = false);
+                            Source source, bool was_refused = false);
 
  private:
   bool FindTaker(const subject::MatchResult::Group& group, unsigned shard, const Message& message,
@@ -93,9 +96,9 @@ class QueueDelivery {
   [[gnu::cold]] bool SendAsLastResort(const subject::MatchResult::Group& group,
                                       const Message& message, const Source& source,
                                       subject::ShardSet tried);
-  bool HasMembersHere(const subject::MatchResult::Group& group, const Message& message) const;
-  bool PassOnToLink(const subject::MatchResult::Group& group, const Message& message,
-                    const Source& source, bool have_left);
+  bool HasRefusingMembers(const subject::MatchResult::Group& group, const Message& message) const;
+  const subject::Filter* PickForRouted(const subject::MatchResult::Group& group,
+                                       const Message& message, bool have_left);
   [[gnu::noinline]] bool TakeCredit(const Subscription& member, const Message& message,
                                     const Source& source);
   [[gnu::noinline]] bool DeliverReserved(uint32_t id, const Message& message, const Source& source);

@@ -44,9 +44,10 @@ struct Register {
   std::string cluster;
   std::string peer_id;
   std::string peer_name;
-  bool headers = false;     // both ends support HMSG
-  bool traces = false;      // the peer supports message tracing
-  bool is_martlet = false;  // the peer
+  bool headers = false;          // both ends support HMSG
+  bool traces = false;           // the peer supports message tracing
+  bool is_martlet = false;       // the peer
+  bool takes_passed_on = false;  // see delivery::kPassedOnMark
   StreamTerms streams = {};
 };
 

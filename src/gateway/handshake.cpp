@@ -272,6 +272,7 @@ void Handshake::Register(Link& link, const proto::RouteInfo& info) {
                                      .headers = core_.settings.headers && info.headers,
                                      .traces = info.proto >= proto::kTracingProto,
                                      .is_martlet = link.is_martlet,
+                                     .takes_passed_on = info.martlet_passes_on,
                                      .streams = link.streams});
   core_.Tell(link, cluster::Proceed{link.id});
 }

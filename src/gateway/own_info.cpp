@@ -38,6 +38,7 @@ std::string OwnInfo::Line() const {
   }
   info.gateway_nrp = info.gateway_iom = true;
   info.martlet_version = kVersion;
+  info.martlet_passes_on = true;
   info.martlet_jetstream = core_.has_streams();
   std::string line;
   proto::WriteRouteInfo(info, line);

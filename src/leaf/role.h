@@ -16,8 +16,9 @@ struct Role {
   bool is_spoke = false;     // an uplink: the peer is the hub
   bool is_isolated = false;  // the peer hears nothing of other links
   bool takes_headers = false;
-  bool traces = false;      // the peer traces messages
-  std::string origin = {};  // the peer's cluster; empty: it has named none
+  bool traces = false;           // the peer traces messages
+  bool takes_passed_on = false;  // see delivery::kPassedOnMark
+  std::string origin = {};       // the peer's cluster; empty: it has named none
   std::string peer_name = {};
   std::string peer_account = {};  // its name for the account; empty: unknown
 

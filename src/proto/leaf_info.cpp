@@ -71,7 +71,8 @@ LeafFields FieldsOf(LeafInfo& info) {
           {"import", info.import},
           {"export", info.exports},
           {"info_on_connect", info.info_on_connect},
-          {"leafnode_urls", info.leafnode_urls, info.info_on_connect}};
+          {"leafnode_urls", info.leafnode_urls, info.info_on_connect},
+          {"martlet_passes_on", info.martlet_passes_on}};
 }
 
 LeafFields FieldsOf(LeafConnect& connect) {
@@ -96,7 +97,8 @@ LeafFields FieldsOf(LeafConnect& connect) {
           {"protocol", connect.protocol},
           {"proxy_sig", connect.proxy_sig},
           {"lang", connect.lang},
-          {"gateway", connect.gateway}};
+          {"gateway", connect.gateway},
+          {"martlet_passes_on", connect.martlet_passes_on}};
 }
 
 void WriteLeafFields(const LeafFields& fields, json::Writer& json) {

@@ -44,6 +44,8 @@ struct LeafInfo {
   SubjectRules exports = {};                    // what it may publish
   bool info_on_connect = false;                 // an INFO will answer the CONNECT
   std::vector<std::string> leafnode_urls = {};  // always beside info_on_connect
+  /// Not in the reference: the sender takes queue messages whose first member has left.
+  bool martlet_passes_on = false;
 
   friend bool operator==(const LeafInfo&, const LeafInfo&) = default;
 };
@@ -71,9 +73,10 @@ struct LeafConnect {
   std::string compress_mode = {};
   std::string remote_account = {};
   int64_t protocol = 0;
-  std::string proxy_sig = {};  // added by a trusted proxy
-  std::string lang = {};       // only clients send it
-  std::string gateway = {};    // only gateways send it
+  std::string proxy_sig = {};      // added by a trusted proxy
+  std::string lang = {};           // only clients send it
+  std::string gateway = {};        // only gateways send it
+  bool martlet_passes_on = false;  // as in LeafInfo
 
   friend bool operator==(const LeafConnect&, const LeafConnect&) = default;
 };

@@ -84,6 +84,7 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"gateway_cmd_payload", kInfo, &RouteInfo::gateway_cmd_payload},
     {"gateway_nrp", kInfo, &RouteInfo::gateway_nrp},
     {"gateway_iom", kInfo, &RouteInfo::gateway_iom},
+    {"martlet_passes_on", kInfo, &RouteInfo::martlet_passes_on},
     {"martlet_jetstream", kInfo, &RouteInfo::martlet_jetstream},
     {"client_id", kInfo, IntField<RouteInfo>{&RouteInfo::client_id, kInt}},
     {"leafnode_urls", kInfo, &RouteInfo::leafnode_urls},

@@ -1,9 +1,12 @@
 // The message in an operation of a route or a link. Pure.
 #pragma once
 
+#include <string>
 #include <string_view>
 
+#include "delivery/import_trail.h"
 #include "delivery/message.h"
+#include "delivery/origin.h"
 #include "proto/route_parser.h"
 #include "subject/reserved.h"
 
@@ -38,6 +41,21 @@ inline bool SplitStreamReply(std::string_view reply, delivery::Message& message)
       .memory = memory};
   SplitStreamReply(message.reply, message);
   return message;
+}
+
+/// Moves what a route says about a message into it. Returns the rest of the queue groups.
+[[gnu::always_inline]] inline std::string_view TakeRouteMarks(const proto::RouteOp& op,
+                                                              Message& message,
+                                                              std::string& trail_buffer) {
+  if (!op.origin.empty()) [[unlikely]]
+    message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
+  std::string_view queues = op.queues;
+  if (queues.empty()) return queues;
+  message.is_private = TakeMark(kPrivateMark, queues);
+  message.is_in_transfer = TakeLastMark(delivery::kTransferMark, queues);
+  if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
+    SetTrail(message, trail, trail_buffer);
+  return queues;
 }
 
 }  // namespace martlet::session

@@ -19,7 +19,8 @@ proto::LeafInfo InfoAbout(const proto::ServerInfo& server, LinkId link) {
           .client_id = static_cast<int64_t>(link),
           .cluster = server.cluster,
           .domain = server.domain,
-          .api_lvl = server.api_lvl};
+          .api_lvl = server.api_lvl,
+          .martlet_passes_on = true};
 }
 
 absl::StatusOr<proto::LeafConnect> ConnectOf(const Caller& caller,
@@ -45,7 +46,8 @@ absl::StatusOr<proto::LeafConnect> ConnectOf(const Caller& caller,
       .isolate = remote.request_isolation,
       .compress_mode = std::string(caller.compression),
       .remote_account = std::string(caller.account),
-      .protocol = kLinkProtocol};
+      .protocol = kLinkProtocol,
+      .martlet_passes_on = greeting.martlet_passes_on};
   if (solicitation.seed.empty()) return connect;
   const std::optional<auth::Nkey> seed = auth::DecodeSeed(solicitation.seed);
   if (!seed || seed->kind == auth::NkeyKind::kCurve) {

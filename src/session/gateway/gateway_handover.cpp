@@ -34,6 +34,7 @@ void GatewaySession::Export(handover::Writer& out) {
   out.Flag(tls_ != nullptr);
   if (tls_ != nullptr) ExportTlsFacts(*tls_, out);
   awaited_pongs_.Export(out);
+  out.Flag(role_.takes_passed_on);
 }
 
 GatewaySession::Identity GatewaySession::ImportIdentity(handover::Reader& in) {
@@ -70,6 +71,8 @@ void GatewaySession::Import(handover::Reader& in) {
   } else if (heartbeat_.awaits_pong()) {  // 0.2.0 sends no other PING
     awaited_pongs_.OnPingSent();
   }
+  role_.takes_passed_on = fields.Flag();
+  if (is_outbound()) interest_->peer().takes_passed_on = role_.takes_passed_on;
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);
   context().timers.Arm(ping_timer_, ToMs(heartbeat_.awaits_pong() ? interval : interval / 2));

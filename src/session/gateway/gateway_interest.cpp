@@ -17,6 +17,7 @@ GatewayInterest::GatewayInterest(GatewaySession& link)
       peer_(std::make_shared<delivery::GatewayPeer>()),
       domain_(subject::DomainOfCluster(link.role().cluster)) {
   peer_->ack_mark = subject::AckMarkOfDomain(domain_);
+  peer_->takes_passed_on = link.role().takes_passed_on;
   ShardContext& context = link.context();
   const subject::RouteKey key = context.NextRouteKey();
   wanted_ = Open(key, false);

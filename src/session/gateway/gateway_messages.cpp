@@ -95,6 +95,8 @@ inline Source GatewaySession::SourceOf(Message& message, std::string_view& queue
   Source source = {.client = nullptr, .id = id(), .shard = core_.shard, .origin = Origin::kGateway};
   if (queues.empty()) return source;
   message.is_private = TakeMark(kPrivateMark, queues);
+  // It may be on its way back from a leaf node here, of which isolated ones must not hear.
+  if (delivery::PeerFanout::IsPassedOn(queues)) message.set_leaf_origin(kNoLeafOrigin);
   if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
     SetTrail(message, trail, core_.received_trail);
   if (TakeMark(kForClientsOnly, queues))
@@ -120,7 +122,8 @@ inline bool GatewaySession::Publish(const Message& run, std::optional<std::strin
     const bool has_hop =
         !proto::FindHeader(one.payload.substr(0, one.header_bytes), proto::kTraceHopHeader).empty();
     if (tracer != nullptr && role_.traces && has_hop && one.shown_subject.empty() &&
-        !IsForClientsOnly(source.origin) && tracer->Takes(one, request)) {
+        !IsForClientsOnly(source.origin) &&
+        !(queues && delivery::PeerFanout::IsPassedOn(*queues)) && tracer->Takes(one, request)) {
       tracer->Trace(
           one, request,
           {.from = {.id = id(), .name = role_.peer_name, .is_gateway = true}, .queues = queues});

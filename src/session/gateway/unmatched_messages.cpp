@@ -19,6 +19,7 @@ bool UnmatchedMessages::Add(subject::AccountId account, const proto::RouteOp& op
         .subject = std::string(op.subject),
         .reply = std::string(op.reply),
         .queues = std::string(op.queues),
+        .origin = std::string(op.origin),
         .header_size = std::string(op.header_size_text),
         .size = std::string(op.size_text),
         .line = std::string(op.payload) + "\r\n"});
@@ -29,7 +30,7 @@ void UnmatchedMessages::Release(uint64_t now_ns, IsWanted is_wanted, Publish pub
   subjects_.clear();
   bytes_ = 0;
   for (Waiting& one : std::exchange(waiting_, {})) {
-    if (now_ns < one.end_ns && (Has(one.subject) || !is_wanted(one.account, one.subject))) {
+    if (now_ns < one.end_ns && (Has(Awaited(one)) || !is_wanted(one.account, Awaited(one)))) {
       Keep(std::move(one));
       continue;
     }
@@ -37,6 +38,7 @@ void UnmatchedMessages::Release(uint64_t now_ns, IsWanted is_wanted, Publish pub
     op.subject = one.subject;
     op.reply = one.reply;
     op.queues = one.queues;
+    op.origin = one.origin;
     op.header_bytes = one.header_bytes;
     op.header_size_text = one.header_size;
     op.size_text = one.size;
@@ -46,7 +48,7 @@ void UnmatchedMessages::Release(uint64_t now_ns, IsWanted is_wanted, Publish pub
 }
 
 void UnmatchedMessages::Keep(Waiting message) {
-  subjects_.insert(message.subject);
+  subjects_.insert(Awaited(message));
   bytes_ += message.bytes();
   waiting_.push_back(std::move(message));
 }

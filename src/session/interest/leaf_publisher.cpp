@@ -105,6 +105,11 @@ bool LeafPublisher::Map(Message& message, const accounts::Mapping& mapping) {
   unmapped_ = message.subject;
   message.subject =
       mapping.Apply(unmapped_, context_.cluster_name, context_.random, context_.mapped_subject);
+  // It may be on its way back, and have been mapped here before.
+  if (message.subject != unmapped_ && delivery::PeerFanout::IsPassedOn(*queues_)) {
+    context_.stats.lost_interest.Add();
+    return false;
+  }
   if (queues_->empty()) queues_.reset();
   return IsUsableSubject(message.subject, message.reply, *context_.options);
 }
@@ -172,6 +177,10 @@ void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo)
     DeliverUntraced(part, context_.cache.MatchAgain(part.account, part.subject, memo));
   };
   SplitTraced(run, serve, [&](const Message& one, const proto::TraceRequest& request) {
+    if (queues_ && delivery::PeerFanout::IsPassedOn(*queues_)) {  // its first copy was traced
+      if (!request.is_probe) serve(one);
+      return;
+    }
     TraceFromLink(one, request, queues_, LinkSource(), unmapped_);
   });
 }

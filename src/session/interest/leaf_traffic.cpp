@@ -61,6 +61,7 @@ std::unique_ptr<RemoteInterest> LeafTraffic::Open(accounts::LinkPointer import,
   peer->link = client_.id();
   peer->is_isolated = role_.is_isolated;
   peer->takes_headers = role_.takes_headers;
+  peer->takes_passed_on = role_.takes_passed_on;
   peer->rules = std::move(rules);
   peer->import = std::move(import);
   if (!gateway_prefix.empty()) {

@@ -26,6 +26,7 @@ void VisitRole(Role& role, const Flag& flag, const Text& text, const List& list)
                     &role.denied, &role.denied_out}) {
     list(*one);
   }
+  flag(role.takes_passed_on);
 }
 
 void ExportRole(const leaf::Role& role, handover::Writer& out) {

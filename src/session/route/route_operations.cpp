@@ -196,15 +196,7 @@ void RouteSession::OnMessage(const RouteOp& op) {
   if (!account || !registered_) return;  // nobody here has it
   const base::BufferRef memory(input_.OperationMemory());
   Message message = MessageOf(op, *account, memory.get());
-  if (!op.origin.empty()) [[unlikely]]
-    message.set_leaf_origin(op.origin.substr(0, kLeafOriginBytesMax));
-  std::string_view queues = op.queues;
-  if (!queues.empty()) {
-    message.is_private = TakeMark(kPrivateMark, queues);
-    message.is_in_transfer = TakeLastMark(delivery::kTransferMark, queues);
-    if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
-      SetTrail(message, trail, context().received_trail);
-  }
+  const std::string_view queues = TakeRouteMarks(op, message, context().received_trail);
   subject::MatchCache::Memo memo;
   const auto count = [&](const Message& all) {
     ShardCore::RouteTraffic& of_account = context().RouteTrafficOf(all.account);
@@ -218,6 +210,11 @@ void RouteSession::OnMessage(const RouteOp& op) {
   if (context().gateway != nullptr &&
       (subject::HasGatewayPrefix(op.subject) || ReplyRouter::IsSpecial(op.reply))) [[unlikely]]
     return OnPrefixed(op, message, queues);
+  if (delivery::PeerFanout::IsPassedOn(queues) && !op.reply.empty()) [[unlikely]] {
+    if (early_requests_ == nullptr)
+      early_requests_ = std::make_unique<EarlyRequests>(context(), id_);
+    if (early_requests_->Hold(*account, op)) return;
+  }
   const subject::MatchResult& match = MatchInline(context().cache, message, memo);
   SplitTraced(
       message,
@@ -273,7 +270,7 @@ void RouteSession::OnTraced(const Message& message, const proto::TraceRequest& r
       proto::FindHeader(message.payload.substr(0, message.header_bytes), proto::kTraceHopHeader);
   const bool is_second_hand = !message.shown_subject.empty() ||
                               queues.starts_with(kForClientsOnly) ||
-                              queues.starts_with(kPassedOnMark);
+                              delivery::PeerFanout::IsPassedOn(queues);
   const bool is_wanted = tracer != nullptr && peer_traces_ && !hop.empty() && !is_second_hand &&
                          tracer->Takes(message, request);
   // The event would be a message from that peer on a subject that this server does not import.

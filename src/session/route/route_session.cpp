@@ -60,6 +60,7 @@ void RouteSession::Detach() {
   compressed_input_.unread().Clear();
   ReleaseHeld();
   ping_timer_.Disarm();
+  early_requests_.reset();
   others_timer_.Disarm();
   full_timer_.Disarm();
   ForgetRings();

@@ -18,6 +18,7 @@
 #include "session/interest/route_interest.h"
 #include "session/peer.h"
 #include "session/route/awaited_pongs.h"
+#include "session/route/early_requests.h"
 #include "session/route/frame_backlog.h"
 #include "session/route/s2_layer.h"
 #include "session/vocabulary.h"
@@ -191,6 +192,7 @@ class RouteSession final : public delivery::RouteRecipient {
   uint64_t last_active_ns_;
   uint64_t silent_since_ns_ = 0;
   uint64_t start_ns_;
+  std::unique_ptr<EarlyRequests> early_requests_;  // null: there was none
   base::Timer ping_timer_ = base::Timer::Bind<&RouteSession::OnPingTimer>(this);
   base::Timer others_timer_ = base::Timer::Bind<&RouteSession::OnOthersHadTurn>(this);
   base::Timer full_timer_ = base::Timer::Bind<&RouteSession::OnFullTimer>(this);

@@ -4,7 +4,7 @@ gateway_programs = {
   'monitoring': files('test_monitoring.py', 'test_system_account.py'),
   'operation': files('test_gateway_operation.py'),
   'partitions': files('test_partitioned_regions.py'),
-  'routing': files('test_gateway_routing.py', 'test_gateway_topology.py'),
+  'routing': files('test_gateway_routing.py', 'test_gateway_topology.py', 'test_leaving_members.py'),
 }
 foreach name, paths : gateway_programs
   foreach backend : cluster_backends

@@ -286,6 +286,20 @@ TEST_F(RouteTest, PassesOnWhatAGroupWithoutMembersHereGets) {
   EXPECT_EQ(other.Take(), "RMSG $G foo + r q 1\r\nx\r\n");
 }
 
+TEST_F(RouteTest, ARequestThatWasPassedOnWaitsForTheInterestInItsResponse) {
+  Use(1);
+  Route& from = Join(0);
+  Route& caller = Join(0);
+  Client& member = world->Connect(0);
+  member.Feed("SUB foo q 1\r\n");
+  from.Feed("RMSG $G foo + r ~1:0 ~1:0 q 1\r\nx\r\n");
+  world->Advance(100);
+  EXPECT_EQ(member.Take(), "");
+  caller.Feed("RS+ $G r\r\n");
+  world->Advance(2 * UnmatchedMessages::kMatchAgainMs);
+  EXPECT_EQ(member.Take(), Msg("foo", "1", "x", "r"));
+}
+
 TEST_F(RouteTest, StreamRepliesAreTakenApart) {
   Use(2);
   Route& route = Join(0);

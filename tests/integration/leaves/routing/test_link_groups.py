@@ -84,7 +84,7 @@ def test_a_routed_message_finds_a_remaining_member_and_no_plain_subscriber_again
             pass
     sender.send(b"RMSG $G job.watched | q 1\r\nx\r\nRMSG $G job.other | q 1\r\nx\r\n")
     if behind == "uplink":
-        assert far.next()[:2] == ("job.other", "member")
+        assert [far.next()[:2] for _ in range(2)] == [("job.watched", "member"), ("job.other", "member")]
     else:
         while not (line := other.line()).startswith(b"RMSG $G"):
             pass
