@@ -112,8 +112,9 @@ class Consumer {
   /// Its stream's leader resigns. Clients whose requests the next one lacks are told to ask again.
   void Resign();
   /// See PullDelivery::OnOverheard().
-  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns) {
-    pull_.OnOverheard(reply, text, sent_ns);
+  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns,
+                   bool is_unrecorded) {
+    pull_.OnOverheard(reply, text, sent_ns, is_unrecorded);
   }
 
   ConsumerRecord Record() const;

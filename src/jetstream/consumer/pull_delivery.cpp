@@ -84,6 +84,15 @@ void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
   if (const std::string wrong = ReadPullRequest(text, context_.now(), request); !wrong.empty()) {
     return consumer_.SendStatus(reply, "400 Bad Request - " + wrong);
   }
+  Admit(std::move(request));
+}
+
+void PullDelivery::Admit(PullRequest request) {
+  const std::string_view reply = request.reply;
+  if (IsCounted(request)) {
+    requests_.RecordArrival(reply);
+    consumer_.WantDelivery();  // also after a refusal, or no entry would take the record
+  }
   std::string status;
   if (Refuses(request, status)) return consumer_.SendStatus(reply, status);
   if (pin_.Matches(request)) pin_.Renew();
@@ -257,10 +266,18 @@ void PullDelivery::Inherit(const std::vector<PullRequest>& recorded) {
   consumer_.WantDelivery();
 }
 
-void PullDelivery::OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns) {
+// A delivery with acks leaves only after its entry, so a request that no entry has got none.
+bool PullDelivery::IsCounted(const PullRequest& request) const {
+  return request.is_single() && config_.ack_policy != AckPolicy::kNone;
+}
+
+void PullDelivery::OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns,
+                               bool is_unrecorded) {
   constexpr int64_t kNoWaitNs = 5 * kSecondNs;  // for which its client may await the answer
   PullRequest request{.reply = std::string(reply)};
   if (config_.is_push() || !ReadPullRequest(text, sent_ns, request).empty()) return;
+  if (is_unrecorded && IsCounted(request) && request.expires_ns > context_.now())
+    return Admit(std::move(request));
   if (request.no_wait && request.expires_ns == 0) request.expires_ns = After(sent_ns, kNoWaitNs);
   if (inherited_ == nullptr) inherited_ = std::make_unique<InheritedInboxes>(consumer_, requests_);
   inherited_->Add(request, false);

@@ -59,11 +59,15 @@ class PullDelivery {
   void Import(handover::Reader& in);
   /// Goes on with what an earlier leader has recorded.
   void Inherit(const std::vector<PullRequest>& recorded);
-  /// A request to an earlier leader, which may have lost it, or its answers.
-  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns);
+  /// A request to an earlier leader, which may have lost it, or its answers. If it is a single
+  /// fetch that `is_unrecorded`, it is served.
+  void OnOverheard(std::string_view reply, std::string_view text, int64_t sent_ns,
+                   bool is_unrecorded);
   PullRequests& requests() { return requests_; }
 
  private:
+  void Admit(PullRequest request);
+  bool IsCounted(const PullRequest& request) const;
   bool Refuses(const PullRequest& request, std::string& status);
   bool ServesPin(PullRequest& request, bool& cycles, bool& assigned);
   void SendStatusWithRest(const PullRequest& request, std::string_view status);

@@ -131,6 +131,12 @@ void PullRequests::OnEnded(const Waiting& one) {
   has_changes_ = true;
 }
 
+void PullRequests::RecordArrival(std::string_view reply) {
+  if (!records_) return;
+  ended_.push_back({.reply = std::string(reply), .has_ended = true});
+  has_changes_ = true;
+}
+
 std::vector<PullRequest> PullRequests::TakeAll(bool records) {
   records_ = has_changes_ = records;
   for (Waiting& one : requests_) one = {std::move(one.request)};

@@ -61,6 +61,12 @@ struct PullRequest {
     field("priority", self.priority);
   }
 
+  /// Several clients go on waiting for such a request whatever status it gets.
+  bool is_single() const {
+    return messages == 1 && !no_wait && expires_ns != 0 && heartbeat_ns == 0;
+  }
+  /// See PullRequests::RecordArrival().
+  bool is_arrival() const { return id == 0 && has_ended; }
   /// What is kept of it when it is over.
   PullRequest Ended() const;
   /// "Nats-Pending-Messages: 1\r\nNats-Pending-Bytes: 0\r\n"
@@ -113,6 +119,8 @@ class PullRequests {
   }
 
   // For the entries of a replica.
+  /// The next changes say that a request has come, so no later leader takes it for lost.
+  void RecordArrival(std::string_view reply);
   /// Returns all requests if `records`, and from then on notes their changes.
   std::vector<PullRequest> TakeAll(bool records);
   /// In the place of that, while it is empty: the first changes end these requests of an earlier

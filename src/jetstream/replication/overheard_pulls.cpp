@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/fetch_ledger.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
@@ -24,10 +26,12 @@ struct OverheardPulls::State {
     std::string consumer;
     std::string reply;
     std::string body;
+    bool may_be_unrecorded;
   };
   using Inlets = std::map<std::string, Inlet, std::less<>>;  // by consumer
 
   std::deque<Request> requests;
+  std::optional<FetchLedger> fetches;  // since it has listened to this leader, and missed no entry
   bool listens = false;
   Inlets heard;
   ServerId leader = 0;  // the last one
@@ -66,8 +70,20 @@ void OverheardPulls::Add(const Incoming& message) {
   auto& requests = state().requests;
   if (requests.empty()) replica_.Poke();
   if (requests.size() == kRequestsMax) requests.pop_front();
-  requests.push_back({replica_.now(), std::string(ConsumerIn(message.subject)),
-                      std::string(message.reply), std::string(message.body)});
+  const std::string_view consumer = ConsumerIn(message.subject);
+  PullRequest request;
+  const bool is_counted = state_->fetches && !replica_.leads() && HasApiLevel(message.headers) &&
+                          ReadPullRequest(message.body, 0, request).empty() && request.is_single();
+  if (is_counted) state_->fetches->OnHeard(consumer, message.reply, replica_.now());
+  requests.push_back({replica_.now(), std::string(consumer), std::string(message.reply),
+                      std::string(message.body), is_counted});
+}
+
+void OverheardPulls::OnRecorded(std::string_view consumer, const std::vector<PullRequest>& pulls) {
+  if (state_ == nullptr || !state_->fetches) return;
+  for (const PullRequest& pull : pulls) {
+    if (pull.is_arrival()) state_->fetches->OnRecorded(consumer, pull.reply, replica_.now());
+  }
 }
 
 bool OverheardPulls::MayListen() {
@@ -82,7 +98,9 @@ bool OverheardPulls::MayListen() {
   State& own = state();
   const raft::Group& group = replica_.group();
   const bool has_leader = group.leader() != 0 && !group.is_leader();
-  if (has_leader) own.leader = raft::ServerOf(group.leader());
+  if (const ServerId leader = raft::ServerOf(group.leader());
+      has_leader && std::exchange(own.leader, leader) != leader)
+    own.fetches.reset();
   const bool is_reachable = cluster_.servers().IsReachable(own.leader);
   if (has_leader && is_reachable) {
     own.listens_until = kNotDue;
@@ -109,14 +127,19 @@ void OverheardPulls::FollowConsumer(const std::string& name) {
 
 void OverheardPulls::Listen() {
   const std::optional<std::vector<std::string>> changed = replica_.store().TakeChangedConsumers();
+  if (!changed && state_ != nullptr) state_->fetches.reset();
   if (!MayListen()) {
     if (state_ == nullptr) return;
     state_->listens = false;
     state_->listens_until = kNotDue;
     state_->heard.clear();
   } else if (std::exchange(state_->listens, true) && changed) {
-    for (const std::string& name : *changed) FollowConsumer(name);
+    for (const std::string& name : *changed) {
+      FollowConsumer(name);
+      if (state_->fetches) state_->fetches->OnNewConsumer(name, replica_.now());
+    }
   } else {
+    state_->fetches.reset();
     std::erase_if(state_->heard,
                   [&](const auto& one) { return !replica_.store().HasConsumer(one.first); });
     for (const auto& [name, consumer] : replica_.store().consumer_states()) FollowConsumer(name);
@@ -131,6 +154,13 @@ uint64_t OverheardPulls::Work() {
   const uint64_t kept_ms = own.requests.empty() ? 0 : kKeptTicks * cluster_.TickMs();
   while (!own.requests.empty() && own.requests.front().at + kept_ms <= now)
     own.requests.pop_front();
+  if (own.fetches) {
+    own.fetches->Expire(now);
+  } else if (const note::Status* const leader =
+                 own.listens ? cluster_.servers().StatusOf(own.leader) : nullptr;
+             leader != nullptr && leader->sends_receipts) {  // earlier releases record no arrivals
+    own.fetches.emplace(now);
+  }
   if (replica_.leads()) TellConsumers();
   for (auto& ends = own.deleted_until;
        !ends.empty() && (ends.front().first <= now || !replica_.leads()); ends.pop_front())
@@ -156,12 +186,19 @@ void OverheardPulls::OnUnreachable(uint64_t server) {
 }
 
 void OverheardPulls::TellConsumers() {
+  for (State::Request& request : std::views::reverse(state_->requests)) {
+    request.may_be_unrecorded &=
+        state_->fetches &&
+        state_->fetches->TakeUnrecorded(request.consumer, request.reply, replica_.now());
+  }
+  state_->fetches.reset();
   for (const State::Request& request : state_->requests) {
     ++strand_.steps;
     Consumer* const consumer = strand_.stream->consumers().Find(request.consumer);
     const auto age_ns = static_cast<int64_t>(replica_.now() - request.at) * kMillisecondNs;
     if (consumer != nullptr)
-      consumer->OnOverheard(request.reply, request.body, strand_.now() - age_ns);
+      consumer->OnOverheard(request.reply, request.body, strand_.now() - age_ns,
+                            request.may_be_unrecorded);
   }
   state_->requests.clear();
 }

@@ -6,7 +6,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "jetstream/consumer/pull_requests.h"
 #include "jetstream/incoming.h"
 #include "jetstream/replication/replica_part.h"
 
@@ -15,6 +17,7 @@ namespace martlet::jetstream {
 /// A leader that fails takes along the requests that no entry has yet, and the deliveries that it
 /// has not sent. So followers subscribe to the requests too. After an election they cannot know
 /// what has become of one, and must not serve it, but can tell its client: see InheritedInboxes.
+/// Only single fetches are all recorded, and are served if they were lost: see FetchLedger.
 ///
 /// These subscriptions must not hide that nobody responds. They end with the route to the leader,
 /// and the leader answers for a deleted consumer until the followers have dropped it.
@@ -33,6 +36,8 @@ class OverheardPulls : private ReplicaPart {
   static bool IsPull(const Incoming& message);
   /// Outside of a turn. A leader adds those that its predecessor may have had.
   void Add(const Incoming& message);
+  /// An entry has these.
+  void OnRecorded(std::string_view consumer, const std::vector<PullRequest>& pulls);
   /// At the end of each turn. Returns when it should be called again.
   uint64_t Work();
   /// Its Stream has begun. A transfer has brought all requests along.

@@ -34,6 +34,7 @@ void Receipts::Send(const StreamKey& key, uint64_t request) {
 void Receipts::OnReceipt(const note::Receipt& receipt) {
   for (const uint64_t request : receipt.requests)
     ledger_.OnAnswered(request, cluster_.engine().timers.now());
+  if (expected_.contains(receipt.key)) cluster_.engine().awaiting.WakeAll();
   if (cluster_.performed().Has(receipt.key)) cluster_.WantRetry();
 }
 
@@ -51,6 +52,28 @@ void Receipts::Flush() {
     if (key.name.empty() && !cluster_.team().is_first())
       cluster_.notes().Send(cluster_.self(), receipt);
   }
+}
+
+void Receipts::SendLast(const StreamKey& key, GroupId group) {
+  OnReceipt({key, {group}});
+  Send(key, group);
+}
+
+void Receipts::ExpectLast(const StreamKey& key, GroupId group) {
+  if (are_complete()) expected_[key] = {group, cluster_.engine().timers.now() + kLastMs};
+}
+
+void Receipts::AwaitLast(const StreamKey& key) {
+  const auto found = expected_.find(key);
+  const uint64_t now = cluster_.engine().timers.now();
+  if (found == expected_.end() || found->second.until <= now) return;
+  cluster_.engine().Await(found->second.until - now,
+                          [&, group = found->second.group] { return ledger_.IsAnswered(group); });
+}
+
+void Receipts::Tick() {
+  const uint64_t now = cluster_.engine().timers.now();
+  std::erase_if(expected_, [&](const auto& one) { return one.second.until <= now; });
 }
 
 }  // namespace martlet::jetstream

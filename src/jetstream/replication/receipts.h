@@ -16,6 +16,8 @@ struct Context;
 /// Thread:    that of the engine.
 class Receipts {
  public:
+  static constexpr uint64_t kLastMs = 500;
+
   explicit Receipts(Cluster& cluster) : cluster_(cluster) {}
 
   RequestLedger& ledger() { return ledger_; }
@@ -31,12 +33,26 @@ class Receipts {
   /// One note for each key.
   void Flush();
 
+  // The leader of a deleted stream ends with a receipt for the id of its group.
+
+  void SendLast(const StreamKey& key, GroupId group);
+  void ExpectLast(const StreamKey& key, GroupId group);
+  /// Suspends the calling turn until that has come, but not beyond kLastMs after the deletion.
+  void AwaitLast(const StreamKey& key);
+  void Tick();
+
  private:
+  struct Last {
+    GroupId group;
+    uint64_t until;
+  };
+
   bool is_starting() const;
 
   Cluster& cluster_;
   RequestLedger ledger_;
   std::map<StreamKey, std::vector<uint64_t>> unsent_;
+  std::map<StreamKey, Last> expected_;
 };
 
 }  // namespace martlet::jetstream

@@ -358,6 +358,7 @@ bool Replica::Remove(bool stream_is_deleted) {
   // The other members go too, so what is in flight may never be committed.
   strand_.outbox.Discard();
   if (stream_is_deleted) {
+    cluster_.receipts().SendLast(key_, group_->id());
     strand_.stream->OnDeleted();
     TellAction(*strand_.stream, "DELETED", "delete");
   }

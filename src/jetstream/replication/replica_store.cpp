@@ -8,6 +8,7 @@
 #include "base/shrink.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/stream/log_settings.h"
 #include "store/log_cut.h"
 #include "store/log_revert.h"
@@ -179,6 +180,8 @@ void ReplicaStore::OnConfig(uint64_t version, StreamConfig&& config) {
 
 void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
   if (part_ == Part::kLog) return;
+  if (context_.replica != nullptr)
+    context_.replica->pulls.OnRecorded(consumer.name, consumer.pulls);
   has_queues_ |= consumer.queue.has_value();
   if (const auto found = consumers_.find(consumer.name); found != consumers_.end())
     return found->second.Replace(std::move(consumer), context_.now());
@@ -189,7 +192,10 @@ void ReplicaStore::OnConsumer(ConsumerRecord&& consumer) {
 
 void ReplicaStore::OnChange(std::string_view consumer, const ConsumerChange& change) {
   const auto found = consumers_.find(consumer);
-  if (part_ != Part::kLog && found != consumers_.end()) found->second.Apply(change, context_.now());
+  if (part_ == Part::kLog || found == consumers_.end()) return;
+  found->second.Apply(change, context_.now());
+  if (!change.pulls.empty() && context_.replica != nullptr)
+    context_.replica->pulls.OnRecorded(consumer, change.pulls);
 }
 
 void ReplicaStore::OnDeletion(std::string_view consumer) {

@@ -300,8 +300,7 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
         !kept_.empty() && kept_.back().is_own && kept_.back().request.reply == message.reply;
     if (is_postponed) return;
   } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
-    // The deletion may have overtaken a request that the stream's leader has answered.
-    if (WasDeleted(account, target.name, {}) && IsAnswered(account, message)) return;
+    if (WasAnsweredBeforeDeletion(account, target.name, message)) return;
     PerformRequest(account, context, message, StreamNotFound());
   } else {
     if (target.repeats) Keep(account, message);
@@ -392,6 +391,19 @@ void RequestRouter::OnDeleted(const StreamKey& key, std::string_view consumer) {
   deleted_.Touch(AssetKey(key.account, key.name, consumer), cluster_.engine().timers.now());
 }
 
+void RequestRouter::OnStateCopied() {
+  may_lack_deletions_until_ = cluster_.engine().timers.now() + kDeletedMs;
+}
+
+// A deletion can overtake both a request and its receipt.
+bool RequestRouter::WasAnsweredBeforeDeletion(const Account& account, std::string_view stream,
+                                              const Incoming& message) {
+  if (!WasDeleted(account, stream, {})) return false;
+  if (!IsAnswered(account, message))
+    cluster_.receipts().AwaitLast({account.name(), std::string(stream)});
+  return IsAnswered(account, message);
+}
+
 bool RequestRouter::WasDeleted(const Account& account, std::string_view stream,
                                std::string_view consumer) const {
   return deleted_.Find(AssetKey(account.name(), stream, consumer)) != nullptr;
@@ -401,7 +413,8 @@ bool RequestRouter::MayBeOutdated(const Account& account, const Context& turn,
                                   const Incoming& message) const {
   const RequestTarget target = TargetOf(message);
   if (target.type == "stream_create") {
-    return WasDeleted(account, target.name, {}) &&
+    return (WasDeleted(account, target.name, {}) ||
+            turn.engine.timers.now() < may_lack_deletions_until_) &&
            cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
   }
   if (target.type != "consumer_create") return false;
@@ -425,6 +438,7 @@ void RequestRouter::Tick() {
   if (cluster_.shared_meta().view().is_current)
     away_from_ = WallMs(cluster_) + MetaRequests::kRememberedMs;
   deleted_.Expire(now);
+  cluster_.receipts().Tick();
   updated_.Expire(now);
   const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };
   for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan))

@@ -75,6 +75,8 @@ class RequestRouter {
   bool AwaitsReplyInterest(const note::Request& request, uint64_t until) const;
   /// Of a stream, or of one of its durable consumers.
   void OnDeleted(const StreamKey& key, std::string_view consumer);
+  /// It has missed entries of the meta group, in which streams may have come and gone.
+  void OnStateCopied();
   /// This server leads by a transfer, which has settled all requests for the stream.
   void OnTransferred(const StreamKey& key);
   /// This server has learned of a stream, whose leader has had the recent requests for it.
@@ -130,6 +132,9 @@ class RequestRouter {
              const Incoming& message);
   bool IsOrphan(const RequestLedger::Watched& watched) const;
   bool WasDeleted(const Account& account, std::string_view stream, std::string_view consumer) const;
+  /// It may suspend the turn.
+  bool WasAnsweredBeforeDeletion(const Account& account, std::string_view stream,
+                                 const Incoming& message);
   /// Whether it may be the late copy of a creation, from before a deletion or an update.
   bool MayBeOutdated(const Account& account, const Context& turn, const Incoming& message) const;
   void SendReceipt(const Account& account, Context& turn, const Incoming& message);
@@ -142,6 +147,7 @@ class RequestRouter {
   size_t kept_bytes_ = 0;
   std::vector<SystemWait> system_waits_;
   RecentKeys deleted_{kDeletedMs};
+  uint64_t may_lack_deletions_until_ = 0;
   RecentKeys updated_{kDeletedMs};  // consumers, with a hash of the last request
   std::deque<Kept> recent_;         // for the meta leader, and not performed here
   size_t recent_bytes_ = 0;

@@ -67,6 +67,10 @@ void SharedMeta::Follow(const MetaDelta& delta) {
     if (!has_servers) cluster_.new_replicas().OnAssignment(*stream);
     if (cluster_.state().Find(stream->key) == nullptr) cluster_.router().OnNewStream(stream->key);
   }
+  for (const StreamKey& key : delta.removed_streams) {
+    if (const auto stream = cluster_.state().Find(key); stream != nullptr && cluster_.Owns(key))
+      cluster_.receipts().ExpectLast(key, stream->group);
+  }
   cluster_.state().Apply(delta);
   if (has_servers) {
     cluster_.servers().UpdateNode();

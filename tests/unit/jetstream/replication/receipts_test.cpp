@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster_world.h"
+#include "jetstream/replication/fetch_ledger.h"
 #include "jetstream/replication/request_ledger.h"
 
 namespace martlet::jetstream {
@@ -42,6 +43,30 @@ TEST(RequestLedger, OrphansComeOnceAndInOrderUnlessALastReceiptArrives) {
   ledger.OnAnswered(2, 120);
   EXPECT_EQ(take(200), "31");
   EXPECT_EQ(take(300), "");
+}
+
+TEST(FetchLedger, ARecordThatComesFirstCountsUnlessItsRequestMayNeverCome) {
+  FetchLedger ledger(0);
+  const auto is_lost_after_early_record = [&](const char* consumer, uint64_t now) {
+    ledger.OnRecorded(consumer, "inbox", now);
+    ledger.OnHeard(consumer, "inbox", now);
+    return ledger.TakeUnrecorded(consumer, "inbox", now);
+  };
+  EXPECT_TRUE(is_lost_after_early_record("c", 0));
+  EXPECT_FALSE(ledger.TakeUnrecorded("c", "inbox", 0));
+  ledger.OnNewConsumer("new", FetchLedger::kStartMs);
+  EXPECT_FALSE(is_lost_after_early_record("c", FetchLedger::kStartMs));
+  EXPECT_TRUE(is_lost_after_early_record("new", FetchLedger::kStartMs));
+}
+
+TEST(FetchLedger, ARequestThatNeverReachedTheLeaderDoesNotStandForLaterOnes) {
+  FetchLedger ledger(0);
+  ledger.OnHeard("c", "inbox", 2000);
+  for (const uint64_t now : {2001, 2002}) {
+    ledger.OnHeard("c", "inbox", now);
+    ledger.OnRecorded("c", "inbox", now);
+  }
+  EXPECT_FALSE(ledger.TakeUnrecorded("c", "inbox", 2003));
 }
 
 // Three servers with the stream S.
@@ -129,6 +154,41 @@ TEST(Receipts, ALateCopyOfACreationDoesNotReviveWhatWasDeleted) {
     EXPECT_TRUE(world.Ask(kind + "INFO." + name).Has("not found")) << of_meta;
     EXPECT_TRUE(world.Ask(copy.subject, copy.body).Has("created")) << of_meta;
   }
+}
+
+TEST(Receipts, ARequestBesideTheDeletionOfItsStreamGetsOneAnswer) {
+  for (const char* const operation : {"STREAM.INFO.S", "STREAM.UPDATE.S"}) {
+    for (uint64_t ms = 0; ms < 60; ms += 6) {
+      ReceiptWorld world(ms);
+      while (world.Leader(false) == world.Leader(true)) {
+        world.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S");
+        world.Pass(1000);
+      }
+      // The stream's leader learns of the deletion late, and its receipts take as long.
+      world.far = world.LeaderOf("S");
+      world.far_delay_ms = 30;
+      const size_t meta = world.Leader(true);
+      const bool updates = std::string_view(operation).ends_with("UPDATE.S");
+      world.At(world.now() + 30, [&] { world.Send(meta, "STREAM.DELETE.S"); });
+      const size_t via = updates ? meta : world.Leader(false);
+      world.Pass(ms);
+      const Codes& codes = world.Send(
+          via, operation, updates ? R"({"name":"S","num_replicas":3,"max_msgs":1})" : "");
+      world.Pass(5000);
+      EXPECT_EQ(codes.size(), 1) << operation << " at " << ms;
+    }
+  }
+}
+
+TEST(Receipts, ALateCopyOfACreationIsRefusedAfterACopyOfTheState) {
+  ReceiptWorld world(2);
+  RequestRouter& router = world.servers[world.Leader(true)].cluster().router();
+  router.OnStateCopied();
+  router.OnRequest(
+      {.account = "$G", .subject = "$JS.API.STREAM.CREATE.T", .body = R"({"name":"T"})"});
+  world.Pass(2000);
+  EXPECT_TRUE(world.Ask("$JS.API.STREAM.INFO.T").Has("not found"));
+  EXPECT_TRUE(world.Ask("$JS.API.STREAM.CREATE.T", R"({"name":"T"})").Has("created"));
 }
 
 TEST(Receipts, ALateCopyOfACreationDoesNotUndoAnUpdate) {

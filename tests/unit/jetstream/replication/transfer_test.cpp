@@ -491,6 +491,39 @@ TEST_F(WaitingPulls, AFetchToAFrozenLeaderIsEnded) {
   EXPECT_TRUE(world_.Await([&] { return Statuses("408") == 1; }, 2500));
 }
 
+constexpr const char* kSingleFetch = R"({"batch":1,"expires":60000000000})";
+
+TEST_F(WaitingPulls, ASingleFetchToAFrozenLeaderIsServedOnce) {
+  Begin("explicit");
+  // The followers do not hear the first one, which comes before they subscribe.
+  for (const char* const body : {"a", "b"}) {
+    ASSERT_TRUE(Send(kSingleFetch));
+    Publish(body);
+    world_.Pass(1500);
+  }
+  for (const char* const body : {"c", "d"}) Publish(body);
+  Leader().PauseUntil(world_.now() + 5000);
+  ASSERT_TRUE(Send(kSingleFetch));
+  EXPECT_TRUE(world_.Await([&] { return bodies_.size() == 3; }, 3000));
+  world_.Pass(10'000);
+  EXPECT_EQ(bodies_, (std::vector<std::string>{"a", "b", "c"}));
+}
+
+class SingleFetch : public WaitingPulls, public testing::WithParamInterface<int> {};
+
+TEST_P(SingleFetch, GetsOneMessageAtWhicheverMomentItsLeaderIsKilled) {
+  Begin("explicit");
+  for (const char* const body : {"a", "b"}) Publish(body);
+  world_.Pass(1500);
+  ASSERT_TRUE(Send(kSingleFetch));
+  world_.Pass(static_cast<uint64_t>(GetParam()));
+  KillLeader();
+  EXPECT_EQ(world_.Ask("$JS.API.CONSUMER.INFO.S.C").Number("num_ack_pending"), 1);
+  // The leader may have committed the delivery and not sent it.
+  EXPECT_TRUE(bodies_.empty() ? Statuses("408") == 1 : bodies_ == std::vector<std::string>{"a"});
+}
+INSTANTIATE_TEST_SUITE_P(Ms, SingleFetch, testing::Range(0, 12));
+
 TEST_F(WaitingPulls, AnOldFetchWhoseLastDeliveryMayBeLostIsEnded) {
   Begin("explicit");
   ASSERT_TRUE(Send(kFetchOfTwo));
