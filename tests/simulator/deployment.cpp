@@ -10,7 +10,7 @@ namespace {
 
 constexpr const char* kCommon = R"(
 io_backend: epoll, logtime: false, lame_duck_grace_period: "1s", lame_duck_duration: "30s"
-system_account: SYS
+system_account: SYS, max_closed_clients: 20
 accounts {
   APP {
     jetstream: enabled
@@ -109,20 +109,23 @@ void SetDelays(const std::vector<Node*>& nodes, Chance& chance) {
 }  // namespace
 
 Deployment::Deployment(Chance chance) {
+  // Some deployments have most features, since the faults are where they meet.
+  const bool is_rich = chance.OneIn(5);
+  const auto has = [&](uint64_t odds) { return is_rich ? !chance.OneIn(4) : chance.OneIn(odds); };
   const std::vector<Node*> members = home =
-      AddCluster(*this, "a", chance.Pick({1, 3, 3, 3, 3, 4, 4, 5}), chance);
-  if (home.size() > 3 && chance.OneIn(2)) home.pop_back();
+      AddCluster(*this, "a", is_rich ? 4 : chance.Pick({1, 1, 3, 3, 3, 3, 4, 5}), chance);
+  if (home.size() > 3 && has(2)) home.pop_back();
   AddJetStream(home, chance);
-  if (home.size() > 1 && chance.OneIn(4)) {
+  if (home.size() > 1 && has(4)) {
     behind_gateway = AddCluster(*this, "b", chance.Pick({1, 2}), chance);
     AddGateway(members, behind_gateway);
     AddGateway(behind_gateway, members);
-    if (chance.OneIn(2)) {
+    if (has(2)) {
       for (Node* const node : behind_gateway)
         node->config += "jetstream {store_dir: \"/store\", shards: 1}\n";
     }
   }
-  if (chance.OneIn(4)) {
+  if (has(5)) {
     leaves = AddCluster(*this, "l", chance.Pick({1, 2}), chance);
     AddLeafLinks(leaves, behind_gateway.empty() || chance.OneIn(2) ? home : behind_gateway, chance);
   }

@@ -28,7 +28,11 @@ class Fault {
     // The state of a rollback is global, and here all servers share it.
     if (std::exchange(world_.is_upgrading, true)) return;
     Begin("upgrade");
+    Time& latency = node_.process().latency_max;
+    const Time usual = latency;
+    if (chance_.OneIn(2)) latency = chance_.Spread(kMillisecond, 10 * kMillisecond);  // a busy host
     const std::string result = node_.Upgrade();
+    latency = usual;
     if (world_.faults == Faults::kPlanned) AwaitHealth(world_);
     if (!absl::StrContains(result, "Upgraded") && world_.IsCalmSince(0))
       Fail("an upgrade fails", result);

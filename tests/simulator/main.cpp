@@ -25,7 +25,7 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seeds N        how many (default 1)
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
-  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills or bulk, the same
+  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk or dashboard
   --ignore-syncs   disks lie, which the checks must notice
   --trace          print the plan, faults, logs and answers
   --traffic        also print all bytes

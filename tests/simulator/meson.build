@@ -24,7 +24,7 @@ simulator = executable('simulator', 'deployment.cpp', 'faults.cpp', 'main.cpp', 
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/pub_sub.cpp',
-  'workloads/service.cpp', 'workloads/stream.cpp',
+  'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stream.cpp',
   objects: martlet_server.extract_all_objects(recursive: false),
   link_whole: [simulator_os, delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
   # The C++ library is linked in, so that its threads, clocks and files are replaced too.

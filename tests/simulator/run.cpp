@@ -1,5 +1,6 @@
 #include "run.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 
@@ -52,16 +53,38 @@ void CheckMemoryReturns(World& world, Chance& chance, const std::vector<HeapUse>
         client.Retry("$JS.API.STREAM.DELETE." + name, "");
     }
   }
+  // The journal of a single server knows the names of deleted files until it is overwritten.
+  const int64_t in_journal = world.deployment.home.size() == 1 ? 6 * world.short_lived_streams : 0;
   Sleep(40 * kSecond);
+  Trace("heap", DescribeHeap());
   for (auto before = at_start.begin(); const Node* const node : world.deployment.all) {
     const HeapUse now = *node->process().heap_use;
     const HeapUse kept = {now.blocks - before->blocks, now.bytes - before->bytes};
     const std::string text = absl::StrCat(node->host.name, " keeps ", kept.blocks,
                                           " more blocks and ", kept.bytes, " more bytes");
     Trace("heap", text);
-    if (kept.blocks > kKept.blocks || kept.bytes > kKept.bytes)
+    if (kept.blocks > kKept.blocks + in_journal || kept.bytes > kKept.bytes)
       Fail("memory does not return", text);
     ++before;
+  }
+}
+
+void StartServers(World& world, Chance& chance, const RunOptions& options) {
+  const Time gap = chance.Pick({100 * kMicrosecond, 300 * kMillisecond});
+  for (Node* const node : world.deployment.all) {
+    node->host.disk.ignores_syncs = options.ignores_syncs;
+    node->Start();
+    Sleep(chance.Spread(kMicrosecond, gap));
+  }
+  AwaitHealth(world);
+  // /healthz does not wait for all routes, gateways and leaf links.
+  for (const Time end = Now() + 3 * kSecond; Now() < end; Sleep(250 * kMillisecond)) {
+    for (Node* const node : world.deployment.home) {
+      // Two routes that cross are not read for a second, and without a pool there is no other.
+      if (!absl::StrContains(node->config, "pool_size: -1") &&
+          absl::StrContains(HttpGet(world, *node, "/jsz"), "\"offline\""))
+        Fail("a healthy member seems offline", "to " + node->host.name);
+    }
   }
 }
 
@@ -70,14 +93,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
                                      Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
                                      Faults::kAll, Faults::kAll, Faults::kAll});
   World world(chance.Fork(), options.faults.value_or(faults));
-  for (Node* const node : world.deployment.all) {
-    node->host.disk.ignores_syncs = options.ignores_syncs;
-    node->Start();
-    Sleep(chance.Spread(kMicrosecond, 300 * kMillisecond));
-  }
-  AwaitHealth(world);
-  Sleep(3 * kSecond);  // /healthz does not wait for all routes, gateways and leaf links
-
+  StartServers(world, chance, options);
   std::vector<HeapUse> at_start(world.deployment.all.size());
   std::ranges::transform(world.deployment.all, at_start.begin(),
                          [](const Node* node) { return *node->process().heap_use; });

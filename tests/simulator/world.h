@@ -91,6 +91,7 @@ struct World {
   Node* without_clients = nullptr;
   /// For the operator's step-downs and scaling.
   std::vector<Stream> streams;
+  int64_t short_lived_streams = 0;
   Time first_failure = kNever;
   Time last_failure = 0;  // of the victim
   Time calm_from = 0;

@@ -7,11 +7,13 @@
 
 namespace martlet::simulator {
 
-NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user)
+NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user,
+                       Node* server)
     : world_(world),
       chance_(chance.Fork()),
       user_(std::move(user)),
       inbox_("_INBOX." + name),
+      server_(server),
       connection_(world, name) {
   Reconnect();
 }
@@ -19,7 +21,9 @@ NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, st
 void NatsClient::Reconnect() {
   const Deployment& deployment = world_.deployment;
   for (;; Sleep(100 * kMillisecond)) {
-    Node& node = world_.PickNode(chance_, user_ == "sys" ? deployment.home : deployment.all);
+    Node& node = server_ != nullptr
+                     ? *server_
+                     : world_.PickNode(chance_, user_ == "sys" ? deployment.home : deployment.all);
     connection_.Open(node, kClientPort);
     unanswered_pings_ = 0;
     connection_.output = absl::StrCat(
@@ -45,7 +49,7 @@ void NatsClient::Unsubscribe(uint64_t id) {
 void NatsClient::Drain() {
   for (const auto& [id, subscription] : subscriptions_)
     absl::StrAppend(&connection_.output, "UNSUB ", id, "\r\n");
-  Flush();
+  if (Flush()) Flush();  // for the responses to those
 }
 
 void NatsClient::Publish(const std::string& subject, const std::string& body,

@@ -20,7 +20,9 @@ class NatsClient {
   using Handler = std::function<void(const Message&)>;
   using Errors = std::set<uint64_t>;
 
-  NatsClient(World& world, Chance& chance, const std::string& name, std::string user = "app");
+  /// With a `server` it knows no other.
+  NatsClient(World& world, Chance& chance, const std::string& name, std::string user = "app",
+             Node* server = nullptr);
 
   const Connection& connection() const { return connection_; }
   std::string Label() const { return connection_.Label(); }
@@ -80,6 +82,7 @@ class NatsClient {
   Chance chance_;
   const std::string user_;
   const std::string inbox_;
+  Node* const server_;
   Connection connection_;
   std::map<uint64_t, Subscription> subscriptions_;
   std::vector<Pending> requests_;

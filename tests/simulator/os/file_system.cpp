@@ -5,6 +5,7 @@
 #include <absl/strings/str_split.h>
 
 #include "os/chance.h"
+#include "os/heap.h"
 
 namespace martlet::simulator {
 namespace {
@@ -71,6 +72,7 @@ struct stat Inode::Stat() const {
 }
 
 Inode& FileSystem::NewInode(bool is_directory) {
+  const KernelScope kernel;
   return *inodes_.emplace_back(
       new Inode{.number = inodes_.size() + 1, .is_directory = is_directory});
 }
@@ -94,6 +96,7 @@ Inode& FileSystem::Create(const Place& place, bool is_directory) {
 }
 
 void FileSystem::SetNames(const std::vector<std::pair<Place, Inode*>>& names) {
+  const KernelScope kernel;
   std::vector<Place>& before = uncommitted_.emplace_back();
   for (const auto& [place, inode] : names) {
     before.push_back(place);

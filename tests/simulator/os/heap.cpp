@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 
 #include <absl/hash/hash.h>
+#include <absl/strings/str_cat.h>
 
 #include "base/check.h"
 #include "os/scheduler.h"
@@ -24,13 +25,14 @@ constexpr uintptr_t kRegionBytes = uintptr_t{1} << 36;
 constexpr size_t kChunkBytes = size_t{64} << 20;
 // New and freed memory is overwritten so far, so that most uses of it crash.
 constexpr size_t kPoisonedBytes = 1024;
-constexpr uint32_t kInUse = 0xA110CA7E;
+constexpr uint16_t kInUse = 0xA110;
 
 struct alignas(16) Header {
   char* block;  // while it is free, the next such header
   uint16_t size_class;
   uint16_t owner;  // in `uses`
-  uint32_t state;
+  uint16_t site;   // in `sites`
+  uint16_t state;
 };
 
 uintptr_t next_mapping = kRegionBytes;
@@ -39,6 +41,11 @@ size_t unused_bytes = 0;
 std::array<char*, 256> free_blocks;
 std::array<HeapUse, 1024> uses;  // the first is that of kernels and clients
 size_t last_use = 0;
+struct Site {
+  int64_t blocks;
+  uintptr_t address;  // the last of those that share its low bits
+};
+std::array<Site, size_t{UINT16_MAX} + 1> sites;
 
 // Four classes for each power of two, from 64 bytes on.
 size_t BytesOf(uint32_t size_class) { return size_t{4 + size_class % 4} << (4 + size_class / 4); }
@@ -67,7 +74,7 @@ char* NewBlock(size_t bytes) {
   return unused - bytes;
 }
 
-void* Allocate(size_t bytes, size_t alignment) {
+void* Allocate(size_t bytes, size_t alignment, const void* caller) {
   alignment = std::max(alignment, sizeof(Header));
   const uint32_t size_class = ClassOf(bytes + alignment);
   char* block = free_blocks[size_class];
@@ -79,10 +86,13 @@ void* Allocate(size_t bytes, size_t alignment) {
   char* const memory = block + alignment - (reinterpret_cast<uintptr_t>(block) & (alignment - 1));
   const ThreadGroup* const group = KernelScope::depth == 0 ? CurrentGroup() : nullptr;
   HeapUse* const use = group == nullptr ? uses.data() : group->heap_use;
+  const uintptr_t address = use == uses.data() ? 0 : reinterpret_cast<uintptr_t>(caller);
+  const auto site = static_cast<uint16_t>(address);
+  sites[site] = {sites[site].blocks + 1, address};
   ++use->blocks;
   use->bytes += CountedBytes(size_class);
   reinterpret_cast<Header*>(memory)[-1] = {block, static_cast<uint16_t>(size_class),
-                                           static_cast<uint16_t>(use - uses.data()), kInUse};
+                                           static_cast<uint16_t>(use - uses.data()), site, kInUse};
   return std::memset(memory, 0xCD, std::min(bytes, kPoisonedBytes));
 }
 
@@ -90,6 +100,7 @@ void Free(void* memory) {
   if (memory == nullptr) return;
   const Header header = static_cast<Header*>(memory)[-1];
   CHECK(header.state == kInUse);
+  --sites[header.site].blocks;
   --uses[header.owner].blocks;
   uses[header.owner].bytes -= CountedBytes(header.size_class);
   std::memset(header.block, 0xDD, std::min(BytesOf(header.size_class), kPoisonedBytes));
@@ -100,6 +111,16 @@ void Free(void* memory) {
 }  // namespace
 
 HeapUse* NewHeapUse() { return &uses.at(++last_use); }
+
+std::string DescribeHeap() {
+  std::array<Site, 6> most = {};
+  std::partial_sort_copy(sites.begin() + 1, sites.end(), most.begin(), most.end(),
+                         [](const Site& a, const Site& b) { return a.blocks > b.blocks; });
+  std::string text;
+  for (const Site& site : most)
+    absl::StrAppend(&text, site.blocks, " from 0x", absl::Hex(site.address), "; ");
+  return text;
+}
 
 void RestartHeap() {
   next_mapping = 2 * kRegionBytes;
@@ -117,9 +138,12 @@ void* NextMapping(size_t bytes) {
 }  // namespace martlet::simulator
 
 // The library's other forms call these.
-void* operator new(size_t bytes) { return martlet::simulator::Allocate(bytes, 1); }
+void* operator new(size_t bytes) {
+  return martlet::simulator::Allocate(bytes, 1, __builtin_return_address(0));
+}
 void* operator new(size_t bytes, std::align_val_t alignment) {
-  return martlet::simulator::Allocate(bytes, static_cast<size_t>(alignment));
+  return martlet::simulator::Allocate(bytes, static_cast<size_t>(alignment),
+                                      __builtin_return_address(0));
 }
 void operator delete(void* memory) noexcept { martlet::simulator::Free(memory); }
 void operator delete(void* memory, size_t) noexcept { martlet::simulator::Free(memory); }

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 namespace martlet::simulator {
 
@@ -14,6 +15,9 @@ struct HeapUse {
 };
 /// It lasts as long as the run.
 HeapUse* NewHeapUse();
+
+/// The addresses of the calls that hold the most blocks, for addr2line, in all programs so far.
+std::string DescribeHeap();
 
 /// While one exists, its thread allocates for the kernel: pages of files, and buffers of sockets.
 struct KernelScope {

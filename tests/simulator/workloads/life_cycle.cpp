@@ -32,18 +32,17 @@ void CheckGone(NatsClient& client, const std::string& name) {
   if (info.Error() == 0) Fail("a deleted stream exists", client.Label() + " " + name);
 }
 
-}  // namespace
-
-void RunLifeCycle(World& world, Chance& chance) {
+void OwnStreams(World& world, Chance& chance, int64_t owner) {
   std::vector<std::string> kept;
   std::vector<std::string> deleted;
-  for (int number = 1; world.is_running(); ++number) {
+  for (int64_t number = owner * 1000; world.is_running(); ++number) {
     const Time began = Now();
     const int replicas = world.PickReplicas(chance);
     const std::string name = absl::StrCat("R", replicas, "_", number);
     NatsClient client(world, chance, absl::StrCat("owner", number));
     const World::Stream stream = {name, world.PickStorage(chance)};
     CreateAndUse(world, client, stream, replicas);
+    ++world.short_lived_streams;
     // A creation that has timed out may still be on its way.
     const bool was_prompt = Now() < began + kTimeout && client.connection().opened_at() == began;
     client.Think();
@@ -59,9 +58,18 @@ void RunLifeCycle(World& world, Chance& chance) {
     }
     client.Think();
   }
-  NatsClient client(world, chance, "owner-check");
+  NatsClient client(world, chance, absl::StrCat("owner-check", owner));
   for (const std::string& name : kept) CheckExists(client, name);
   for (const std::string& name : deleted) CheckGone(client, name);
+}
+
+}  // namespace
+
+void RunLifeCycle(World& world, Chance& chance) {
+  Tasks tasks(chance);
+  for (int64_t left = chance.Pick({1, 1, 3}); left > 0; --left)
+    tasks.Start([&, left](Chance& own) { OwnStreams(world, own, left); });
+  tasks.JoinAll();
 }
 
 }  // namespace martlet::simulator

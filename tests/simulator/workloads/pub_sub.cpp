@@ -89,20 +89,12 @@ class PubSub {
     };
     for (const std::string& filter : audience.filters)
       client.Subscribe(filter + " " + audience.queue, receive);
-    for (; audience.has_churn && member > 1 && world_.is_running(); client.Reconnect()) {
-      do client.Think();
-      while (!chance.OneIn(4));
-      client.Drain();
-    }
+    if (audience.has_churn && member > 1) ComeAndGo(world_, chance, client);
     while (world_.is_running()) client.Idle(kSecond);
     client.Idle(kInterestTime);
   }
 
   void CheckComplete(const Audience& audience) const {
-    // A known fault of docs/compatibility.md: a second draw does not cross all links.
-    const Deployment& deployment = world_.deployment;
-    if (audience.has_churn && (!deployment.leaves.empty() || !deployment.behind_gateway.empty()))
-      return;
     for (uint64_t id = 0; id < sent_.size(); ++id) {
       const Sent& sent = sent_[id];
       if (world_.WasCalmAt(sent.at) && audience.MayGet(sent) && !audience.received.contains(id)) {

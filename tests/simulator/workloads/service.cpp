@@ -9,10 +9,11 @@
 namespace martlet::simulator {
 namespace {
 
-void Respond(World& world, Chance& chance, const std::string& name) {
-  NatsClient client(world, chance, name);
+void Respond(World& world, Chance& chance, int64_t member, bool has_churn) {
+  NatsClient client(world, chance, absl::StrCat("echo", member));
   client.Subscribe("echo echoes",
                    [&](const Message& request) { client.Publish(request.reply, request.body); });
+  if (member > 1 && has_churn) ComeAndGo(world, chance, client);
   while (world.is_running()) client.Idle(kSecond);
   client.Idle(kInterestTime);
 }
@@ -31,13 +32,15 @@ void Call(World& world, Chance& chance, const std::string& user, int64_t caller)
 }  // namespace
 
 void RunService(World& world, Chance& chance) {
+  const bool has_churn = chance.OneIn(2);
+  // A leaf link does not take the request of an import back: see docs/clusters.md.
+  const char* const other = has_churn && !world.deployment.leaves.empty() ? "app" : "importer";
   Tasks tasks(chance);
   for (int64_t left = chance.Between(1, 3); left > 0; --left)
-    tasks.Start([&, left](Chance& own) { Respond(world, own, absl::StrCat("echo", left)); });
+    tasks.Start([&, left](Chance& own) { Respond(world, own, left, has_churn); });
   Sleep(kInterestTime);
   for (int64_t left = chance.Spread(2, 12); left > 0; --left)
-    tasks.Start(
-        [&, left](Chance& own) { Call(world, own, left % 2 == 0 ? "app" : "importer", left); });
+    tasks.Start([&, left](Chance& own) { Call(world, own, left % 2 == 0 ? "app" : other, left); });
   tasks.JoinAll();
 }
 

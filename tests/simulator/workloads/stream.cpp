@@ -18,7 +18,7 @@ class StreamWorkload {
       : world_(world),
         chance_(chance),
         retention_(chance.Pick({"limits", "limits", "workqueue", "interest"})),
-        has_copy_(retention_ == "limits" && chance.OneIn(2)) {}
+        has_copy_(retention_ == "limits" && !chance.OneIn(4)) {}
 
   void Run() {
     Create();

@@ -10,6 +10,14 @@ void CreateStream(World& world, Chance& chance, const World::Stream& stream) {
   world.streams.push_back(stream);
 }
 
+void ComeAndGo(const World& world, Chance& chance, NatsClient& client) {
+  for (; world.is_running(); client.Reconnect()) {
+    do client.Think();
+    while (!chance.OneIn(4));
+    client.Drain();
+  }
+}
+
 std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name) {
   constexpr int64_t kBatch = 200;
   NatsClient client(world, chance, "read-" + name);

@@ -16,6 +16,7 @@ void RunBatches(World& world, Chance& chance);
 void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
+void RunDashboard(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
 
 struct Workload {
@@ -31,7 +32,8 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"batches", RunBatches},
                                                             {"wills", RunWills},
                                                             {"bulk", RunBulk},
-                                                            {"mqtt", RunMqtt}});
+                                                            {"mqtt", RunMqtt},
+                                                            {"dashboard", RunDashboard}});
 
 /// The operator then moves and scales it.
 void CreateStream(World& world, Chance& chance, const World::Stream& stream);
@@ -40,5 +42,9 @@ std::vector<Message> ReadStream(World& world, Chance& chance, const std::string&
 
 /// So long a new subscription may take to be known on all servers.
 inline constexpr Time kInterestTime = 2 * kSecond;
+
+class NatsClient;
+/// As the members of a queue group in a rolling deployment, until the run ends.
+void ComeAndGo(const World& world, Chance& chance, NatsClient& client);
 
 }  // namespace martlet::simulator
