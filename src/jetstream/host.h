@@ -18,6 +18,9 @@ namespace martlet::jetstream {
 using subject::AccountId;
 using subject::Purpose;
 
+/// Who must know the subscriptions so far before a response leaves.
+enum class Barrier : uint8_t { kNone, kMembers, kClusters };
+
 /// A message that JetStream publishes. The views are borrowed.
 struct Outgoing {
   AccountId account = subject::kGlobalAccount;
@@ -27,8 +30,8 @@ struct Outgoing {
   std::string_view headers;  // the whole block, or empty
   std::string_view body;
   Purpose purpose = Purpose::kResponse;
-  bool is_request = false;        // of a mirror or source to its origin, with the purpose kEvent
-  bool follows_interest = false;  // a response that must not overtake the subscriptions so far
+  bool is_request = false;  // of a mirror or source to its origin, with the purpose kEvent
+  Barrier barrier = Barrier::kNone;
 };
 
 /// Who has published a message.

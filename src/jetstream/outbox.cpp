@@ -17,7 +17,7 @@ bool Outbox::Send(const Outgoing& message) {
   context_.steps += StepsFor(message.body.size()) - 1;
   has_responses_ |= message.purpose == Purpose::kResponse;
   collected_.messages.Add(
-      {message.account, message.purpose, message.is_request, message.follows_interest},
+      {message.account, message.purpose, message.is_request, message.barrier},
       {message.subject, message.shown_subject, message.reply, message.headers, message.body});
   return true;
 }
@@ -65,9 +65,8 @@ void Outbox::Open(std::string_view refusal) {
 void Outbox::SendAll(Batch& batch, std::string_view refusal) {
   // What is published may come back as a message to a stream, but not in here.
   batch.messages.Drain([&](const Item& item, const std::array<std::string_view, 5>& parts) {
-    const Outgoing message{item.account, parts[0],        parts[1],
-                           parts[2],     parts[3],        parts[4],
-                           item.purpose, item.is_request, item.follows_interest};
+    const Outgoing message{item.account, parts[0],     parts[1],        parts[2],    parts[3],
+                           parts[4],     item.purpose, item.is_request, item.barrier};
     // The status of a consumer promises nothing about the disk, and a subscriber would take a
     // refusal in its place for a message.
     if (refusal.empty() || item.purpose == Purpose::kDelivery) {

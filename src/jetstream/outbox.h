@@ -70,7 +70,7 @@ class Outbox {
     AccountId account;
     Purpose purpose;
     bool is_request;
-    bool follows_interest;
+    Barrier barrier;
   };
   struct Batch {
     MessageQueue<Item, 5> messages;  // subject, shown subject, reply, headers and body

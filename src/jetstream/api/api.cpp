@@ -134,7 +134,7 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
                        .subject = message.reply,
                        .headers = answer.headers(),
                        .body = body,
-                       .follows_interest = answer.confirms_subjects()});
+                       .barrier = answer.barrier()});
 }
 
 bool ApiRequest::HasObject() const {

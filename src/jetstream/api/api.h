@@ -55,10 +55,11 @@ class ApiAnswer {
   /// The same for a request that was not looked at. `always` is JSON text behind the error.
   void Refuse(const ApiError& error, std::string_view always);
   bool failed() const { return failed_; }
-  /// Whether its client may now publish on subjects that other clusters do not know yet.
-  bool confirms_subjects() const {
-    return !failed_ && !are_subjects_known_ &&
-           (type_ == "stream_create" || type_ == "stream_update");
+  /// Its client may now use new subjects. Those of a consumer reach this cluster anyway.
+  Barrier barrier() const {
+    if (failed_ || are_subjects_known_) return Barrier::kNone;
+    if (type_ == "stream_create" || type_ == "stream_update") return Barrier::kClusters;
+    return type_ == "consumer_create" ? Barrier::kMembers : Barrier::kNone;
   }
   void set_subjects_known() { are_subjects_known_ = true; }
   json::Writer& json() { return json_; }

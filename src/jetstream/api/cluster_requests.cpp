@@ -243,10 +243,11 @@ void AnswerPerformed(Stream& stream, note::Request request) {
       ApiAnswer answer("stream_create");
       WriteStreamInfo(stream, answer.json(), true);
       if (!request.reply.empty())
-        stream.context().outbox.Send({.account = message.account,
-                                      .subject = request.reply,
-                                      .body = answer.Finish(),
-                                      .follows_interest = request.token == 0});
+        stream.context().outbox.Send(
+            {.account = message.account,
+             .subject = request.reply,
+             .body = answer.Finish(),
+             .barrier = request.token == 0 ? Barrier::kClusters : Barrier::kNone});
       return;
     }
     const bool creates = type == "stream_create";

@@ -31,6 +31,10 @@ void Barriers::AwaitClusters(subject::AccountId account, std::function<void()> d
   Begin({.done = std::move(done)}, {.asks_gateways = true, .account = account});
 }
 
+void Barriers::AwaitMembers(subject::AccountId account, std::function<void()> done) {
+  Begin({.done = std::move(done)}, {.account = account});
+}
+
 void Barriers::OnRouteMessage(RouteSession& route, std::string_view subject,
                               std::string_view number) {
   uint64_t id = 0;
@@ -62,8 +66,8 @@ void Barriers::Begin(Request request, BarrierRecord record) {
   if (request.shards_missing == 0) return Answer(request, true);
   record.origin = static_cast<uint8_t>(context_.shard);
   record.request = ++last_id_;
+  AddDeadline(record.request, request.done ? kGatewayTimeoutMs : kPatienceMs);
   requests_.emplace(record.request, std::move(request));
-  AddDeadline(record.request, record.asks_gateways ? kGatewayTimeoutMs : kPatienceMs);
   for (subject::ShardSet left = shards; left != 0; left &= left - 1) {
     const auto shard = static_cast<unsigned>(__builtin_ctzll(left));
     shard == context_.shard ? OnRecord(record) : context_.outbox.SendPlain(shard, record);

@@ -55,6 +55,8 @@ class Barriers {
   /// Calls `done`, perhaps at once, when all clusters know this shard's subscriptions so far, or
   /// after kGatewayTimeoutMs. It does not outlast an upgrade. REQUIRES: the server has gateways.
   void AwaitClusters(subject::AccountId account, std::function<void()> done);
+  /// The same for the members of this cluster.
+  void AwaitMembers(subject::AccountId account, std::function<void()> done);
   /// A PUB on a route of this shard.
   void OnRouteMessage(RouteSession& route, std::string_view subject, std::string_view number);
 

@@ -17,6 +17,7 @@
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
+#include "delivery/gateway_choice.h"
 #include "raft/types.h"
 #include "shard/shard.h"
 #include "shard/stream/open_store.h"
@@ -546,10 +547,8 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
   using delivery::Origin;
   if (is_muted_) return false;
   if (message.purpose == subject::Purpose::kResponse) {
-    if (message.follows_interest && context_.gateway != nullptr) [[unlikely]] {
-      RespondAfterInterest(message);
+    if (message.barrier != jetstream::Barrier::kNone && RespondAfterInterest(message)) [[unlikely]]
       return true;
-    }
     context_.delivery->set_own_origin(Origin::kStreamResponse);
     return PublishOnce(message.account, message.subject, message.reply, message.headers,
                        message.body);
@@ -563,22 +562,35 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
 
 void StreamPort::AwaitClusters(subject::AccountId account, const std::function<void()>& done) {
   if (context_.gateway == nullptr) return done();
+  context_.barriers->AwaitClusters(account, Held(done));
+}
+
+std::function<void()> StreamPort::Held(std::function<void()> respond) {
   ++held_responses_;
-  context_.barriers->AwaitClusters(account, [this, done] {
+  return [this, done = std::move(respond)] {
     --held_responses_;
     done();
     Service::WantWork();
-  });
+  };
 }
 
 // Routes and leaf links carry a response behind the interest. Gateways carry them apart.
-void StreamPort::RespondAfterInterest(const jetstream::Outgoing& response) {
-  AwaitClusters(
-      response.account,
-      [this, account = response.account, subject = std::string(response.subject),
-       headers = std::string(response.headers), body = std::string(response.body)] {
+bool StreamPort::RespondAfterInterest(const jetstream::Outgoing& response) {
+  const bool asks_clusters = response.barrier == jetstream::Barrier::kClusters;
+  const auto is_far = [](const subject::Filter* one) { return delivery::IsOfGateway(*one); };
+  if (context_.gateway == nullptr ||
+      (!asks_clusters &&
+       std::ranges::none_of(context_.cache.MatchOnce(response.account, response.subject).leaves,
+                            is_far)))
+    return false;
+  const auto respond =
+      Held([this, account = response.account, subject = std::string(response.subject),
+            headers = std::string(response.headers), body = std::string(response.body)] {
         Publish({.account = account, .subject = subject, .headers = headers, .body = body});
       });
+  asks_clusters ? context_.barriers->AwaitClusters(response.account, respond)
+                : context_.barriers->AwaitMembers(response.account, respond);
+  return true;
 }
 
 int64_t StreamPort::Now() { return base::UnixNanoseconds(); }

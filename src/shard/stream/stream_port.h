@@ -185,7 +185,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void SetAccount(subject::AccountId id);
   void TellCluster();
   void OnControlTimeout();
-  [[gnu::cold]] void RespondAfterInterest(const jetstream::Outgoing& response);
+  [[gnu::cold]] bool RespondAfterInterest(const jetstream::Outgoing& response);  // false: no need
+  /// A stop or an upgrade waits until the result is called.
+  std::function<void()> Held(std::function<void()> respond);
 
   AccountFinder finder_{context_};
   StreamInterest interest_{context_};
