@@ -43,7 +43,9 @@ void PerformedRequests::Repeat() {
     });
     if (now >= sent.until || IsAnswered(sent.request) || (!is_gone && !TakesRepeats(*stream))) {
       sent_bytes_ -= sent.request.bytes();
-      if (is_gone && !IsAnswered(sent.request)) cluster_.router().Refuse(std::move(sent.request));
+      if (is_gone && !IsAnswered(sent.request))
+        cluster_.router().Refuse(std::move(sent.request),
+                                 stream == nullptr ? StreamNotFound() : NoCluster());
       continue;
     }
     if (is_gone) sent.until = now;  // one more round, for a receipt that is on its way

@@ -54,7 +54,25 @@ void Receipts::Flush() {
   }
 }
 
-void Receipts::SendLast(const StreamKey& key, GroupId group) {
+void Receipts::Track(Context& turn, note::Request request, uint64_t key) {
+  const auto tracked = std::make_shared<const Tracked>(Tracked{&turn, std::move(request), key});
+  tracked_.push_back(tracked);
+  turn.outbox.Defer([tracked] {});
+}
+
+void Receipts::Close(Context& turn, GroupId group) {
+  const StreamKey key = {turn.account_name, turn.name};
+  std::vector<std::shared_ptr<const Tracked>> unanswered;
+  for (const std::weak_ptr<const Tracked>& weak : tracked_) {
+    if (auto one = weak.lock(); one != nullptr && one->turn == &turn)
+      unanswered.push_back(std::move(one));
+  }
+  turn.outbox.Discard();
+  Account& account = *cluster_.engine().find_account(key.account);
+  for (const std::shared_ptr<const Tracked>& one : unanswered) {
+    PerformRequest(account, turn, ViewOf(account, one->request), StreamNotFound());
+    Send(key, one->key);
+  }
   OnReceipt({key, {group}});
   Send(key, group);
 }
@@ -71,8 +89,14 @@ void Receipts::AwaitLast(const StreamKey& key) {
                           [&, group = found->second.group] { return ledger_.IsAnswered(group); });
 }
 
+bool Receipts::HasLast(const StreamKey& key) const {
+  const auto found = expected_.find(key);
+  return found != expected_.end() && ledger_.IsAnswered(found->second.group);
+}
+
 void Receipts::Tick() {
   const uint64_t now = cluster_.engine().timers.now();
+  std::erase_if(tracked_, [](const auto& one) { return one.expired(); });
   std::erase_if(expected_, [&](const auto& one) { return one.second.until <= now; });
 }
 

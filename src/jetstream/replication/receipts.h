@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "jetstream/replication/request_ledger.h"
@@ -35,10 +36,15 @@ class Receipts {
 
   // The leader of a deleted stream ends with a receipt for the id of its group.
 
-  void SendLast(const StreamKey& key, GroupId group);
+  /// The answer to this request waits in the outbox of `turn`, which a deletion discards.
+  void Track(Context& turn, note::Request request, uint64_t key);
+  /// Discards that outbox, says "not found" to those requests, and sends the last receipt.
+  void Close(Context& turn, GroupId group);
   void ExpectLast(const StreamKey& key, GroupId group);
   /// Suspends the calling turn until that has come, but not beyond kLastMs after the deletion.
   void AwaitLast(const StreamKey& key);
+  /// False again after kLastMs.
+  bool HasLast(const StreamKey& key) const;
   void Tick();
 
  private:
@@ -47,12 +53,19 @@ class Receipts {
     uint64_t until;
   };
 
+  struct Tracked {
+    const Context* turn;
+    note::Request request;
+    uint64_t key;
+  };
+
   bool is_starting() const;
 
   Cluster& cluster_;
   RequestLedger ledger_;
   std::map<StreamKey, std::vector<uint64_t>> unsent_;
   std::map<StreamKey, Last> expected_;
+  std::vector<std::weak_ptr<const Tracked>> tracked_;  // the outboxes own them
 };
 
 }  // namespace martlet::jetstream

@@ -356,9 +356,10 @@ bool Replica::Remove(bool stream_is_deleted) {
   is_removed_ = true;
   if (!leads()) return true;
   // The other members go too, so what is in flight may never be committed.
-  strand_.outbox.Discard();
-  if (stream_is_deleted) {
-    cluster_.receipts().SendLast(key_, group_->id());
+  if (!stream_is_deleted) {
+    strand_.outbox.Discard();
+  } else {
+    cluster_.receipts().Close(strand_, group_->id());
     strand_.stream->OnDeleted();
     TellAction(*strand_.stream, "DELETED", "delete");
   }

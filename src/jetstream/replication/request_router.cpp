@@ -15,6 +15,9 @@
 namespace martlet::jetstream {
 namespace {
 
+// For RequestLedger::Watched: a transfer settles who answers, as long as the stream exists.
+constexpr ServerId kEitherLeader = UINT64_MAX;
+
 uint64_t RequestKey(const Account& account, const Incoming& message) {
   return MessageKey(message, base::HashBytes(account.name(), 0));
 }
@@ -168,6 +171,9 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_for_meta = IsForMeta(account, target);
+  // Both ends of a transfer drop their copies if the stream is deleted meanwhile.
+  if (!is_for_meta && replica != nullptr && replica->transfers())
+    Watch(account, target, kEitherLeader, message);
   if (!is_for_meta && replica != nullptr && replica->incoming.takes_copies())
     return &replica->strand();
   const bool leads_meta = is_for_meta && cluster_.shared_meta().view().leads;
@@ -299,6 +305,8 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     const bool is_postponed =
         !kept_.empty() && kept_.back().is_own && kept_.back().request.reply == message.reply;
     if (is_postponed) return;
+    if (is_for_stream && !message.reply.empty())
+      cluster_.receipts().Track(context, CopyOf(account, message), RequestKey(account, message));
   } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
     if (WasAnsweredBeforeDeletion(account, target.name, message)) return;
     PerformRequest(account, context, message, StreamNotFound());
@@ -325,16 +333,16 @@ void RequestRouter::Keep(Kept kept) {
 }
 
 // On a strand that never waits, so that refusals do not pile up.
-void RequestRouter::Refuse(note::Request request) {
+void RequestRouter::Refuse(note::Request request, ApiError error) {
   Account* const account = cluster_.engine().find_account(request.account);
   if (account == nullptr || request.reply.empty()) return;
   cluster_.engine()
       .strands->Of(account->name(), " refusals")
-      .Post([account, request = std::move(request)](Strand& turn) {
+      .Post([account, request = std::move(request), error = std::move(error)](Strand& turn) {
         Incoming message = ViewOf(*account, request);
         if (request.is_system && turn.settings.system_account)
           message.account = *turn.settings.system_account;
-        PerformRequest(*account, turn, message, NoCluster());
+        PerformRequest(*account, turn, message, error);
       });
 }
 
@@ -369,21 +377,23 @@ bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   const Account* const account = cluster_.engine().find_account(request.account);
   if (account == nullptr) return false;
   const RequestTarget target = TargetOf(ViewOf(*account, request));
+  if (leader == kEitherLeader && !IsForMeta(*account, target)) return false;
   // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
   if (target.scope == Scope::kStream && WasDeleted(*account, target.name, {}) &&
-      cluster_.engine().timers.now() < since + kKeepMs)
+      cluster_.engine().timers.now() < since + kKeepMs &&
+      !cluster_.receipts().HasLast({request.account, std::string(target.name)}))
     return false;
   const Action action = Decide(*account, target, false).action;
   return action == Action::kPerform ||
          (action != Action::kLeave && leader != 0 && leader != cluster_.self() &&
-          !cluster_.servers().IsReachable(leader));
+          leader != kEitherLeader && !cluster_.servers().IsReachable(leader));
 }
 
 void RequestRouter::OnTransferred(const StreamKey& key) {
   cluster_.receipts().ledger().Unwatch([&](const RequestLedger::Watched& one) {
     const RequestTarget target = TargetOf({.subject = one.request.subject});
     return target.scope == Scope::kStream && target.name == key.name &&
-           one.request.account == key.account;
+           one.request.account == key.account && one.leader != kEitherLeader;
   });
 }
 
@@ -504,17 +514,16 @@ bool RequestRouter::Dispatch(Kept& kept) {
   }
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
+  const bool finds_no_stream = target.scope == Scope::kStream && IsForMeta(*account, target) &&
+                               WasDeleted(*account, target.name, {});
   if (decision.action == Action::kLeave &&
-      (!kept.is_own || (target.repeats && decision.leader != 0))) {
+      (!kept.is_own || ((target.repeats || finds_no_stream) && decision.leader != 0))) {
     if (!kept.is_own) Watch(*account, target, decision.leader, ViewOf(*account, kept.request));
     kept.is_own ? cluster_.notes().Send(decision.leader, std::move(kept.request))
                 : PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
   // A leader that this server did not know of may have performed it.
-  const bool finds_no_stream = target.scope == Scope::kStream &&
-                               decision.strand == kAccountStrand &&
-                               WasDeleted(*account, target.name, {});
   const bool performs =
       decision.action == Action::kPerform && (kept.is_own || target.repeats || finds_no_stream);
   if (!performs) decision.strand = kAccountStrand;

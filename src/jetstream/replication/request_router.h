@@ -69,8 +69,7 @@ class RequestRouter {
   /// For a request of the system account that has met no leader. Unless another server answers it,
   /// the next meta leader calls `refuse`, or this server if there is none in time.
   void AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse);
-  /// Says that JetStream is unavailable.
-  void Refuse(note::Request request);
+  void Refuse(note::Request request, ApiError error = NoCluster());
   /// For one that has come in a note, up to that time.
   bool AwaitsReplyInterest(const note::Request& request, uint64_t until) const;
   /// Of a stream, or of one of its durable consumers.

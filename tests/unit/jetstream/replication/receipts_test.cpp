@@ -175,9 +175,60 @@ TEST(Receipts, ARequestBesideTheDeletionOfItsStreamGetsOneAnswer) {
       const Codes& codes = world.Send(
           via, operation, updates ? R"({"name":"S","num_replicas":3,"max_msgs":1})" : "");
       world.Pass(5000);
-      EXPECT_EQ(codes.size(), 1) << operation << " at " << ms;
+      EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << operation << " at " << ms;
     }
   }
+}
+
+TEST(Receipts, AMetaLeaderAnswersWhatTheDeletionOfItsOwnStreamInterrupts) {
+  for (uint64_t ms = 0; ms < 8; ++ms) {
+    ReceiptWorld world(ms);
+    const size_t meta = world.Leader(true);
+    world.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+              R"({"placement":{"preferred":")" + world.servers[meta].name + "\"}}");
+    world.Pass(1000);
+    ASSERT_EQ(world.Leader(false), meta);
+    world.Send(meta, "STREAM.DELETE.S");
+    world.Pass(ms);
+    const Codes& codes = world.Send(meta, "CONSUMER.CREATE.S.c", kDurableOfS);
+    world.Pass(3000);
+    EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << ms;
+  }
+}
+
+TEST(Receipts, ARequestIsAnsweredIfItsStreamIsDeletedDuringATransfer) {
+  for (uint64_t ms = 0; ms < 30; ++ms) {
+    ReceiptWorld world(ms);
+    const size_t meta = world.Leader(true);
+    world.Send(meta, "STREAM.LEADER.STEPDOWN.S");
+    world.Pass(ms);
+    const Codes& codes = world.Send(meta, "STREAM.PURGE.S");
+    world.Send(meta, "STREAM.DELETE.S");
+    world.Pass(4000);
+    EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << ms << testing::PrintToString(codes);
+  }
+}
+
+TEST(Receipts, AMemberThatThawsAndInheritsTheMetaGroupRepeatsNoDeletion) {
+  ReceiptWorld world(4);
+  const size_t meta = world.Leader(true);
+  const size_t frozen = (meta + 1) % 3;
+  world.servers[frozen].PauseUntil(world.now() + 8000);
+  world.Pass(2000);
+  const Codes& early = world.Send(meta, "STREAM.DELETE.T");
+  world.Send(meta, "STREAM.CREATE.T", R"({"name":"T","num_replicas":2})");
+  world.Pass(6600);
+  ASSERT_EQ(world.Ask("T", "x").Number("seq"), 1);
+  for (const size_t other : {(meta + 2) % 3, meta}) {
+    world.servers[other].cluster().HandOver(true);
+    world.Pass(100);
+  }
+  world.Pass(500);
+  ASSERT_EQ(world.Leader(true), frozen);
+  for (ClusterWorld::Server& server : world.servers) server.cluster().HandOver(false);
+  world.Pass(3000);
+  EXPECT_EQ(early, Codes{10059});
+  EXPECT_EQ(world.Ask("$JS.API.STREAM.INFO.T").Number("messages"), 1);
 }
 
 TEST(Receipts, ALateCopyOfACreationIsRefusedAfterACopyOfTheState) {
