@@ -2,6 +2,7 @@
 
 #include <csignal>
 #include <set>
+#include <span>
 
 #include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
@@ -121,7 +122,7 @@ class Fault {
 
   void SlowLinks() {
     Begin("slow links");
-    SetOnAllLinks(&Link::bytes_per_second, chance_.Spread(150'000, 1'000'000));
+    SetOnAllLinks(&Link::bytes_per_second, chance_.Spread(150'000, 500'000));
   }
 
   void SlowLink() {
@@ -218,6 +219,7 @@ class Fault {
 constexpr std::array kPlannedKinds = {
     &Fault::Reload,   &Fault::Upgrade,  &Fault::Upgrade,      &Fault::BusyCpu, &Fault::SlowDisk,
     &Fault::StepDown, &Fault::StepDown, &Fault::MetaStepDown, &Fault::Scale,   &Fault::PacketLoss};
+constexpr size_t kKindsOfOneServer = 5;  // the first of those
 constexpr std::array kFailureKinds = {&Fault::Restart,          &Fault::Kill,      &Fault::Kill,
                                       &Fault::PowerCut,         &Fault::PowerCut,  &Fault::Freeze,
                                       &Fault::Partition,        &Fault::Partition, &Fault::SlowLink,
@@ -230,7 +232,10 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   const auto add = [&](const auto& from, int64_t count) {
     while (count-- > 0) kinds.push_back(from[chance.Bits() % from.size()]);
   };
-  add(kPlannedKinds, world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
+  const size_t planned =
+      world.deployment.all.size() == 1 ? kKindsOfOneServer : kPlannedKinds.size();
+  add(std::span(kPlannedKinds).first(planned),
+      world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
   if (world.has_failures()) add(kFailureKinds, chance.Between(1, 4));
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
   return kinds;
@@ -265,6 +270,7 @@ void InjectSingleFailures(World& world, Chance& chance) {
 void InjectFaults(World& world, Chance& chance) {
   if (world.victim != nullptr) return InjectSingleFailures(world, chance);
   const std::vector<Fault::Kind> kinds = PickKinds(world, chance);
+  const auto odds_of_cluster = chance.Pick<uint64_t>({2, 12});
   std::set<const Node*> taken;
   Tasks tasks(chance);
   for (int64_t left = chance.Between(4, 16); left > 0; --left) {
@@ -279,7 +285,7 @@ void InjectFaults(World& world, Chance& chance) {
       if (kind == &Fault::Restart && world.is_upgrading) nodes.clear();
       if (kind == &Fault::Upgrade && taken.contains(world.without_clients)) nodes.clear();
     } else if (std::ranges::count(kFailureKinds, kind) > 0) {
-      if (chance.OneIn(8)) nodes = world.deployment.home;
+      if (chance.OneIn(odds_of_cluster)) nodes = world.deployment.home;
       world.first_failure = std::min(world.first_failure, Now());
       world.calm_from = kNever;
     }

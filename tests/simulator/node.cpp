@@ -45,6 +45,7 @@ void Node::OnLog(const std::string& line) {
 }
 
 void Node::Start() {
+  starts.push_back(Now());
   host.has_power = true;
   host.disk.Install(kProgramPath, "");
   host.disk.Install(kConfigPath, config);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "os/process.h"
 
@@ -28,6 +29,7 @@ class Node {
   Process& process() const { return *process_; }
 
   Host& host;
+  std::vector<Time> starts;
   std::string config;
   /// How its clients reach the streams.
   std::string api_prefix = "$JS.API.";

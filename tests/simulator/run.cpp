@@ -15,8 +15,9 @@ namespace {
 
 void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
+  const uint64_t odds = world.victim != nullptr ? 3 : 6;  // such runs are mostly idle
   for (const Workload& workload : kWorkloads) {
-    const bool is_picked = chance.OneIn(7) || &workload == certain;
+    const bool is_picked = chance.OneIn(odds) || &workload == certain;
     if (only.empty() ? !is_picked : only != workload.name) continue;
     Trace("plan", workload.name);
     tasks.Start([&](Chance& own) { workload.run(world, own); });

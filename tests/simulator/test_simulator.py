@@ -27,11 +27,6 @@ def test_fresh_seed(simulate, seed):
     assert done.returncode == 0, f"{done.stdout}To repeat it: {' '.join(done.args)} --trace"
 
 
-def test_a_member_that_thaws_and_inherits_the_meta_group_revives_no_stream(simulate):
-    done = simulate("--seed", 135957567)
-    assert done.returncode == 0, done.stdout
-
-
 @pytest.mark.parametrize("faults", ["planned", "all"])
 def test_a_seed_repeats_alone_with_a_trace_and_in_another_environment(simulate, faults):
     first = fresh_seeds.fresh_seed(1)

@@ -54,12 +54,12 @@ struct World {
   bool WasCalmAt(Time time) const {
     return IsCalmSince(time) || time + 3 * kSecond < first_failure;
   }
+  bool is_busy() const { return Now() >= busy_from && Now() < busy_until; }
   bool is_running() const { return Now() < ends_at; }
 
   /// Between two steps of a client. Most steps come around a fault, where they find the most.
   Time ThinkTime(Chance& chance) const {
-    if (Now() >= busy_from && Now() < busy_until)
-      return chance.Spread(50 * kMicrosecond, 30 * kMillisecond);
+    if (is_busy()) return chance.Spread(50 * kMicrosecond, 30 * kMillisecond);
     const Time time = chance.Between(kMillisecond, kSecond);
     return Now() < busy_from ? std::min(time, busy_from - Now()) : time;
   }

@@ -29,7 +29,7 @@ class NatsClient {
   /// With all its subscriptions.
   void Reconnect();
 
-  /// The subject may be followed by a queue group. The handler must not wait.
+  /// The subject may be followed by a queue group. The handler must not wait for this client.
   uint64_t Subscribe(const std::string& subject, Handler handler);
   void Unsubscribe(uint64_t id);
   /// Ends all subscriptions until the next Reconnect(), and handles their last messages.

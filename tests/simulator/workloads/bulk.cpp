@@ -44,7 +44,7 @@ void Upload(World& world, Chance& chance) {
     client.Publish("BLOBS",
                    std::string(static_cast<size_t>(chance.Between(300'000, 1'000'000)), ' '),
                    "uploaded");
-    client.Await(6 * kTimeout, [&] { return ack.has_value(); });
+    while (!ack && Now() < began + 6 * kTimeout) client.Idle(10 * kMillisecond);
     if ((!ack || ack->Error() != 0) &&
         (world.IsCalmSince(began) || world.failure == Failure::kSlowLinks))
       Fail("an upload fails", client.Label() + " " + (ack ? ack->Describe() : ""));
@@ -54,7 +54,7 @@ void Upload(World& world, Chance& chance) {
 }  // namespace
 
 void RunBulk(World& world, Chance& chance) {
-  if (chance.OneIn(2)) {
+  if (chance.OneIn(2) || world.failure == Failure::kSlowLinks) {
     CreateStream(world, chance, {"BLOBS", R"("max_msgs":1)"});
     return Upload(world, chance);
   }

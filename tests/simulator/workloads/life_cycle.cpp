@@ -20,9 +20,14 @@ void CreateAndUse(World& world, NatsClient& client, const World::Stream& stream,
   if (!batch.empty()) client.Request(batch[0].reply, "+ACK");
 }
 
-void CheckExists(NatsClient& client, const std::string& name) {
+void CheckExists(const World& world, NatsClient& client, const std::string& name) {
+  const Time began = Now();
   const Message info = client.Retry("$JS.API.STREAM.INFO." + name, "", {kStreamNotFound});
   if (info.Error() != 0) Fail("a stream is not found", client.Label() + " " + name);
+  // Without a leader a replica says what it has.
+  if (!JsonField(info.body, "cluster").empty() && JsonField(info.body, "cluster.leader").empty() &&
+      !world.IsCalmSince(began))
+    return;
   if (info.Number("state.messages") != 1 || info.Number("state.consumer_count") != 1)
     Fail("a stream has a wrong state", name + " " + JsonField(info.body, "state"));
 }
@@ -32,9 +37,20 @@ void CheckGone(NatsClient& client, const std::string& name) {
   if (info.Error() == 0) Fail("a deleted stream exists", client.Label() + " " + name);
 }
 
+// While the stream is being deleted.
+void AskMeanwhile(World& world, Chance& chance, const std::string& name) {
+  NatsClient client(world, chance, "asker-" + name);
+  for (int left = 3; left > 0; --left) {
+    const char* const operation = chance.Pick({"STREAM.INFO.", "STREAM.PURGE.", "CONSUMER.LIST."});
+    client.Request(absl::StrCat("$JS.API.", operation, name), "", {kStreamNotFound});
+  }
+  client.Idle(2 * kSecond);  // for second answers
+}
+
 void OwnStreams(World& world, Chance& chance, int64_t owner) {
   std::vector<std::string> kept;
   std::vector<std::string> deleted;
+  Tasks others(chance);
   for (int64_t number = owner * 1000; world.is_running(); ++number) {
     const Time began = Now();
     const int replicas = world.PickReplicas(chance);
@@ -46,11 +62,13 @@ void OwnStreams(World& world, Chance& chance, int64_t owner) {
     // A creation that has timed out may still be on its way.
     const bool was_prompt = Now() < began + kTimeout && client.connection().opened_at() == began;
     client.Think();
-    CheckExists(client, name);
+    CheckExists(world, client, name);
     if (!was_prompt || chance.OneIn(8)) {
       kept.push_back(name);
     } else {
       if (chance.OneIn(2)) client.Retry("$JS.API.STREAM.UPDATE." + name, stream.Config(replicas));
+      if (chance.OneIn(3))
+        others.Start([&world, name](Chance& own) { AskMeanwhile(world, own, name); });
       const Message answer = client.Retry("$JS.API.STREAM.DELETE." + name, "", {kStreamNotFound});
       if (answer.Error() != 0 && world.IsCalmSince(began)) Fail("a stream is not found", name);
       if (world.IsCalmSince(began)) CheckGone(client, name);
@@ -58,8 +76,9 @@ void OwnStreams(World& world, Chance& chance, int64_t owner) {
     }
     client.Think();
   }
+  others.JoinAll();
   NatsClient client(world, chance, absl::StrCat("owner-check", owner));
-  for (const std::string& name : kept) CheckExists(client, name);
+  for (const std::string& name : kept) CheckExists(world, client, name);
   for (const std::string& name : deleted) CheckGone(client, name);
 }
 

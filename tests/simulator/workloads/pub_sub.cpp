@@ -18,6 +18,12 @@ class PubSub {
   explicit PubSub(World& world) : world_(world) {}
 
   void Run(Chance& chance) {
+    // With fewer kinds of receivers the server takes shorter ways.
+    const auto odds = chance.Pick<uint64_t>({1, 2, 4});
+    const std::string certain = chance.Pick(audiences_).Name();
+    std::erase_if(audiences_, [&](const Audience& one) {
+      return !chance.OneIn(odds) && one.Name() != certain;
+    });
     Tasks tasks(chance);
     for (Audience& audience : audiences_) {
       audience.has_churn = !audience.queue.empty() && chance.OneIn(3);

@@ -11,8 +11,11 @@ namespace {
 
 void Respond(World& world, Chance& chance, int64_t member, bool has_churn) {
   NatsClient client(world, chance, absl::StrCat("echo", member));
-  client.Subscribe("echo echoes",
-                   [&](const Message& request) { client.Publish(request.reply, request.body); });
+  const Time work = chance.Spread(10 * kMicrosecond, 10 * kMillisecond);
+  client.Subscribe("echo echoes", [&](const Message& request) {
+    Sleep(work);
+    client.Publish(request.reply, request.body);
+  });
   if (member > 1 && has_churn) ComeAndGo(world, chance, client);
   while (world.is_running()) client.Idle(kSecond);
   client.Idle(kInterestTime);

@@ -18,7 +18,8 @@ class StreamWorkload {
       : world_(world),
         chance_(chance),
         retention_(chance.Pick({"limits", "limits", "workqueue", "interest"})),
-        has_copy_(retention_ == "limits" && !chance.OneIn(4)) {}
+        has_mirror_(retention_ == "limits" && !chance.OneIn(4)),
+        has_source_(retention_ == "limits" && chance.OneIn(3)) {}
 
   void Run() {
     Create();
@@ -29,7 +30,7 @@ class StreamWorkload {
       workers.Start([=, this](Chance& own) { Work(own, absl::StrCat("worker", left)); });
     }
     if (retention_ == "limits") workers.Start([this](Chance& own) { Watch(own); });
-    for (int left = has_copy_ ? 3 : 0; left > 0; --left)
+    for (int left = has_mirror_ ? 3 : 0; left > 0; --left)
       workers.Start([=, this](Chance& own) { Get(own, absl::StrCat("getter", left)); });
     writers.JoinAll();
     written_at_ = Now();
@@ -48,10 +49,9 @@ class StreamWorkload {
              retention_, "\",", world_.PickStorage(chance_))});
     NatsClient(world_, chance_, "create-work")
         .CreateConsumer("LOG", "work", R"("ack_policy":"explicit","ack_wait":3000000000)");
-    if (has_copy_)
-      CreateStream(world_, chance_,
-                   {"COPY", chance_.Pick({R"("mirror":{"name":"LOG"},"mirror_direct":true)",
-                                          R"("sources":[{"name":"LOG"}])"})});
+    if (has_mirror_)
+      CreateStream(world_, chance_, {"MIRROR", R"("mirror":{"name":"LOG"},"mirror_direct":true)"});
+    if (has_source_) CreateStream(world_, chance_, {"SOURCED", R"("sources":[{"name":"LOG"}])"});
     Sleep(kInterestTime);
   }
 
@@ -171,7 +171,8 @@ class StreamWorkload {
       Fail("a stream has a wrong state",
            absl::StrCat(ids_.size(), " known, ", JsonField(info.body, "state")));
     if (retention_ == "limits") CheckReplay("LOG");
-    if (has_copy_) CheckReplay("COPY");
+    if (has_mirror_) CheckReplay("MIRROR");
+    if (has_source_) CheckReplay("SOURCED");
   }
 
   void CheckReplay(const std::string& stream) {
@@ -187,7 +188,8 @@ class StreamWorkload {
   World& world_;
   Chance& chance_;
   const std::string retention_;
-  const bool has_copy_;
+  const bool has_mirror_;
+  const bool has_source_;
   std::map<uint64_t, std::string> ids_;
   std::map<std::string, uint64_t> sequences_;
   std::map<uint64_t, Time> confirmed_;  // of all that were delivered
