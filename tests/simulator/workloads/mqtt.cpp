@@ -62,9 +62,14 @@ class MqttWorkload {
     device.Subscribe("sensors/+", qos_);
     ++subscribed_;
     while (published_at_ == kNever || received_at.size() < confirmed_at_.size()) {
-      if (Now() - kTimeout > published_at_) Fail("a device gets no more", progress());
+      // A delivery that is lost with its leader comes again after the ack wait.
+      constexpr Time kAckWait = 30 * kSecond;
+      if (Now() - kTimeout > published_at_ &&
+          (world_.IsCalmSince(0) || world_.IsCalmSince(Now() - kAckWait)))
+        Fail("a device gets no more", progress());
       const Connection& connection = device.connection();
-      if (world_.IsSpared(connection.node()) && received_at.size() < confirmed_at_.size() &&
+      if (world_.IsSpared(connection.node()) && connection.opened_at() > world_.last_failure &&
+          received_at.size() < confirmed_at_.size() &&
           Now() >
               std::max(confirmed_at_[received_at.size()], connection.opened_at()) + 3 * kTimeout)
         Fail("a device waits", progress());
