@@ -292,8 +292,12 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     if (!is_confirmed && !meta_requests.is_closed()) return Keep(account, message);
     // It is the successor's, or this server's again if the transfer fails.
     if (!is_confirmed ||
-        !meta_requests.Add(RequestKey(account, message), context.engine.timers.now()))
-      return Remember(account, message);
+        !meta_requests.Add(RequestKey(account, message), context.engine.timers.now())) {
+      // A successor that had not heard of the deletion has left it to the stream's leader.
+      const bool is_deleted = target.scope == Scope::kStream &&
+                              WasDeleted(account, target.name, {}) && IsForMeta(account, target);
+      return is_deleted ? Keep(account, message) : Remember(account, message);
+    }
   }
   if (!account.enabled()) {
     RefuseRequest(context, message);
