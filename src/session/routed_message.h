@@ -8,6 +8,7 @@
 #include "delivery/message.h"
 #include "delivery/origin.h"
 #include "proto/route_parser.h"
+#include "session/vocabulary.h"
 #include "subject/reserved.h"
 
 namespace martlet::session {
@@ -52,7 +53,7 @@ inline bool SplitStreamReply(std::string_view reply, delivery::Message& message)
   std::string_view queues = op.queues;
   if (queues.empty()) return queues;
   message.is_private = TakeMark(kPrivateMark, queues);
-  message.is_in_transfer = TakeLastMark(delivery::kTransferMark, queues);
+  message.is_in_transfer = delivery::TakeLastMark(delivery::kTransferMark, queues);
   if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
     SetTrail(message, trail, trail_buffer);
   return queues;
