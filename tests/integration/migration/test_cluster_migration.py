@@ -115,9 +115,11 @@ def test_cluster_is_replaced(server, server_command, martlet, nats_cli, release,
             assert store.messages(client) == messages
     nats(members[0], "backup", "restore", "stream", str(tmp_path / "cache"))
 
+    # With an inbox of its own: the next leader answers the last request again if the kill takes its receipt along.
+    with Mover(members[2].port, b"before_kill") as client:
+        wait_for(lambda: groups(client)["CACHE"] == (3, 3), lambda: groups(client))
     # The other members must now have all that was replicated.
     with Mover(members[2].port) as client:
-        wait_for(lambda: groups(client)["CACHE"] == (3, 3), lambda: groups(client))
         members[0].kill()
         for name in ("R0", "R1", "R2"):
             del store.streams[name], messages[name]
