@@ -161,7 +161,7 @@ bool StreamHandover::AdvanceToClosed() {
   }
   if (phase_ == Phase::kIdle && !agreement.all_idle()) return false;
   // Again in kIdle, because another shard may have asked for something meanwhile.
-  if (!port_.files_.is_saved() || port_.held_responses_ > 0 ||
+  if (!port_.files_.is_saved() || !port_.held_responses_.empty() ||
       (engine != nullptr && !engine->handover().is_idle())) {
     if (port_.context_.timers.now() >= entered_ms_ + kDrainMs) {
       failure_ =

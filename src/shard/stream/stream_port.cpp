@@ -17,7 +17,6 @@
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
-#include "delivery/gateway_choice.h"
 #include "raft/types.h"
 #include "shard/shard.h"
 #include "shard/stream/open_store.h"
@@ -172,7 +171,8 @@ bool StreamPort::Close() {
   if (awaits_mesh_) StopServing();
   if (handover_.is_active()) return false;
   if (engine_ != nullptr) engine_->Close();
-  return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle() && held_responses_ == 0;
+  return (engine_ == nullptr || engine_->is_closed()) && files_.is_idle() &&
+         held_responses_.empty();
 }
 
 bool StreamPort::takes_input() {
@@ -547,7 +547,7 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
   using delivery::Origin;
   if (is_muted_) return false;
   if (message.purpose == subject::Purpose::kResponse) {
-    if (message.barrier != jetstream::Barrier::kNone && RespondAfterInterest(message)) [[unlikely]]
+    if (message.barrier != jetstream::Barrier::kNone && held_responses_.Hold(message)) [[unlikely]]
       return true;
     context_.delivery->set_own_origin(Origin::kStreamResponse);
     return PublishOnce(message.account, message.subject, message.reply, message.headers,
@@ -561,36 +561,7 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
 }
 
 void StreamPort::AwaitClusters(subject::AccountId account, const std::function<void()>& done) {
-  if (context_.gateway == nullptr) return done();
-  context_.barriers->AwaitClusters(account, Held(done));
-}
-
-std::function<void()> StreamPort::Held(std::function<void()> respond) {
-  ++held_responses_;
-  return [this, done = std::move(respond)] {
-    --held_responses_;
-    done();
-    Service::WantWork();
-  };
-}
-
-// Routes and leaf links carry a response behind the interest. Gateways carry them apart.
-bool StreamPort::RespondAfterInterest(const jetstream::Outgoing& response) {
-  const bool asks_clusters = response.barrier == jetstream::Barrier::kClusters;
-  const auto is_far = [](const subject::Filter* one) { return delivery::IsOfGateway(*one); };
-  if (context_.gateway == nullptr ||
-      (!asks_clusters &&
-       std::ranges::none_of(context_.cache.MatchOnce(response.account, response.subject).leaves,
-                            is_far)))
-    return false;
-  const auto respond =
-      Held([this, account = response.account, subject = std::string(response.subject),
-            headers = std::string(response.headers), body = std::string(response.body)] {
-        Publish({.account = account, .subject = subject, .headers = headers, .body = body});
-      });
-  asks_clusters ? context_.barriers->AwaitClusters(response.account, respond)
-                : context_.barriers->AwaitMembers(response.account, respond);
-  return true;
+  held_responses_.AwaitClusters(account, done);
 }
 
 int64_t StreamPort::Now() { return base::UnixNanoseconds(); }

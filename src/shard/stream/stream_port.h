@@ -23,6 +23,7 @@
 #include "shard/stream/disk_requests.h"
 #include "shard/stream/drop_report.h"
 #include "shard/stream/frame_port.h"
+#include "shard/stream/held_responses.h"
 #include "shard/stream/member_files.h"
 #include "shard/stream/raft_peers.h"
 #include "shard/stream/route_fences.h"
@@ -71,7 +72,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   /// more than a second, or five while leaders hand over.
   bool holds_control() const {
     return control_timer_.armed() && !handover_.holds() &&
-           (!engine_->is_settled() || (is_stopping_ && held_responses_ > 0));
+           (!engine_->is_settled() || (is_stopping_ && !held_responses_.empty()));
   }
   /// After Stop(), until it returns true: whether no stream shard holds the control shard.
   bool AgreesToStop();
@@ -185,15 +186,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void SetAccount(subject::AccountId id);
   void TellCluster();
   void OnControlTimeout();
-  [[gnu::cold]] bool RespondAfterInterest(const jetstream::Outgoing& response);  // false: no need
-  /// A stop or an upgrade waits until the result is called.
-  std::function<void()> Held(std::function<void()> respond);
 
   AccountFinder finder_{context_};
   StreamInterest interest_{context_};
   // Of SubscribeAsClient(), by number.
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
-  size_t held_responses_ = 0;
+  HeldResponses held_responses_{context_, *this};
   RouteFences fences_;
   uint64_t last_fence_ = 0;
   bool fence_is_new_ = false;  // made in this Work()
