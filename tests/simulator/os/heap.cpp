@@ -8,6 +8,7 @@
 #include <new>
 #include <sys/mman.h>
 
+#include <absl/container/flat_hash_set.h>
 #include <absl/hash/hash.h>
 #include <absl/strings/str_cat.h>
 
@@ -17,6 +18,13 @@
 // Abseil seeds its hashes with this address. The linker puts the section in a fixed place.
 [[gnu::section("hash_seed")]] const void* const absl::hash_internal::MixingHashState::kSeed =
     &kSeed;
+
+// The copy in Debian 12's library picks among free slots by the address of a thread-local variable.
+#if ABSL_LTS_RELEASE_VERSION == 20220623
+namespace absl::container_internal {
+template FindInfo find_first_non_full(const ctrl_t*, size_t, size_t);
+}  // namespace absl::container_internal
+#endif
 
 namespace martlet::simulator {
 namespace {
