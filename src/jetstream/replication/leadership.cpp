@@ -47,6 +47,7 @@ void Leadership::TryToBegin() {
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
   CHECK(!replica_.leads() && pipeline_ == nullptr);
+  CHECK(!replica_.store().has_uncommitted());  // of an earlier term
   const uint64_t term = replica_.group().term();
   replica_.receiver.End();
   ReplicaRecord& head = replica_.store().head();

@@ -8,16 +8,38 @@
 
 namespace martlet::jetstream {
 
-// The servers are still exchanging their statuses, and after an upgrade in place this one hears the
-// requests of the pause without their receipts.
-bool Receipts::is_starting() const {
-  return cluster_.engine().is_held || cluster_.uptime_ms() < RequestRouter::kKeepMs;
+// After a start, until the others have said whether they take receipts.
+bool Receipts::AwaitsStatuses() const {
+  if (!cluster_.engine().is_held && cluster_.uptime_ms() >= RequestRouter::kKeepMs) return false;
+  return std::ranges::any_of(cluster_.servers().Reachable(), [this](ServerId server) {
+    return cluster_.servers().StatusOf(server) == nullptr;
+  });
+}
+
+// Or the others are taken to be down.
+bool Receipts::HasMetAll() const {
+  if (cluster_.uptime_ms() >= RequestRouter::kKeepMs) return true;
+  return cluster_.shared_meta().view().is_current && !AwaitsStatuses() &&
+         std::ranges::all_of(cluster_.state().servers(), [this](const auto& one) {
+           return one.second.removed_ns != 0 || cluster_.servers().StatusOf(one.first) != nullptr;
+         });
+}
+
+bool Receipts::are_sent_by_all() const {
+  return std::ranges::all_of(cluster_.servers().statuses(),
+                             [](const auto& one) { return one.second.sends_receipts; });
 }
 
 bool Receipts::are_complete() const {
-  return !is_starting() && std::ranges::all_of(cluster_.servers().statuses(), [](const auto& one) {
-    return one.second.sends_receipts;
-  });
+  return fence_ && !cluster_.engine().is_held && are_sent_by_all();
+}
+
+bool Receipts::OnHeard(uint64_t request, const Sender& sender) {
+  const uint64_t now = cluster_.engine().timers.now();
+  ledger_.OnHeard(request, now);
+  if (are_complete() && sender.fence >= fence_) return true;
+  ledger_.OnReceiptUnsure(request, now);
+  return false;
 }
 
 void Receipts::Send(Context& turn, StreamKey key, uint64_t request) {
@@ -39,11 +61,11 @@ void Receipts::OnReceipt(const note::Receipt& receipt) {
 }
 
 void Receipts::Flush() {
-  if (unsent_.empty()) return;
+  if (!fence_ && HasMetAll()) fence_ = cluster_.engine().host.FenceRoutes();
+  if (unsent_.empty() || AwaitsStatuses()) return;
   std::vector<ServerId> takers;
   for (const ServerId server : cluster_.servers().Reachable()) {
     const note::Status* const status = cluster_.servers().StatusOf(server);
-    if (status == nullptr && is_starting()) return;
     if (status != nullptr && status->sends_receipts) takers.push_back(server);
   }
   for (auto& [key, requests] : std::exchange(unsent_, {})) {

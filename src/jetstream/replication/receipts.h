@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "jetstream/replication/request_ledger.h"
@@ -12,6 +13,7 @@ namespace martlet::jetstream {
 
 class Cluster;
 struct Context;
+struct Sender;
 
 /// Ownership: its cluster's.
 /// Thread:    that of the engine.
@@ -22,8 +24,13 @@ class Receipts {
   explicit Receipts(Cluster& cluster) : cluster_(cluster) {}
 
   RequestLedger& ledger() { return ledger_; }
-  /// Whether this server can expect one for each request that another answers.
+  /// False beside a server of 0.2.0.
+  bool are_sent_by_all() const;
+  /// Whether this server can expect one for each new request that another answers.
   bool are_complete() const;
+  /// Enters a request in the ledger. False: its receipt may not come, as for those that have waited
+  /// through an upgrade in place.
+  bool OnHeard(uint64_t request, const Sender& sender);
 
   /// `turn` has answered. The receipt leaves when the answer does, but the ledger has it at once,
   /// for other copies in the same turn. See note::Receipt for `key`.
@@ -59,10 +66,12 @@ class Receipts {
     uint64_t key;
   };
 
-  bool is_starting() const;
+  bool AwaitsStatuses() const;
+  bool HasMetAll() const;
 
   Cluster& cluster_;
   RequestLedger ledger_;
+  std::optional<uint64_t> fence_;  // requests sent after it have their receipts sent here
   std::map<StreamKey, std::vector<uint64_t>> unsent_;
   std::map<StreamKey, Last> expected_;
   std::vector<std::weak_ptr<const Tracked>> tracked_;  // the outboxes own them

@@ -125,7 +125,8 @@ bool ReplicaStore::takes_payloads() const {
 
 bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
                          std::optional<raft::PayloadFile> payload) {
-  if (!is_own) savepoint_.reset();  // its entry may be one that another leader has replaced
+  CHECK(is_own || !has_uncommitted());  // or this replica would differ from the others
+  if (!is_own) savepoint_.reset();      // its entry may be one that another leader has replaced
   // A leader had to guess that: see EntryBuilder.
   if (payload && !is_own) log_->EndBlock(entry->data.size() + entry->data.size() / 128);
   const bool is_valid = ApplyPart(entry->data, is_own ? Part::kAllButLog : Part::kAll);

@@ -7,7 +7,10 @@
 
 namespace martlet::jetstream {
 
-void RequestLedger::OnHeard(uint64_t key, uint64_t now) { ++open_.Touch(key, now); }
+void RequestLedger::OnHeard(uint64_t key, uint64_t now) {
+  // A missed receipt leaves the count too high for as long as equal requests follow.
+  if (++open_.Touch(key, now) > 1 && unsure_.Find(key) != nullptr) OnReceiptUnsure(key, now);
+}
 
 // Several servers may refuse one request, which must not count for a later, equal one.
 void RequestLedger::OnAnswered(uint64_t key, uint64_t now) {
@@ -21,7 +24,7 @@ bool RequestLedger::IsAnswered(uint64_t key) const {
 
 void RequestLedger::Watch(uint64_t key, Watched watched) {
   Unwatch(key);
-  if (open_.Find(key) == nullptr || IsAnswered(key) ||
+  if (open_.Find(key) == nullptr || IsAnswered(key) || unsure_.Find(key) != nullptr ||
       watched_bytes_ + watched.request.bytes() > kWatchedBytesMax)
     return;
   watched_bytes_ += watched.request.bytes();
@@ -34,21 +37,24 @@ void RequestLedger::Unwatch(uint64_t key) {
   CHECK(watched_.empty() == (watched_bytes_ == 0));
 }
 
-void RequestLedger::Unwatch(absl::FunctionRef<bool(const Watched&)> selects) {
-  for (auto next = watched_.begin(); next != watched_.end();) {
-    if (const auto& [key, entry] = *next++; selects(entry.watched)) Unwatch(key);
+void RequestLedger::LeaveTo(ServerId leader,
+                            absl::FunctionRef<bool(const note::Request&)> selects) {
+  for (auto& [key, entry] : watched_) {
+    if (selects(entry.watched.request)) entry.watched.leader = leader;
   }
 }
 
 std::vector<note::Request> RequestLedger::TakeOrphans(
     uint64_t now, uint64_t grace_ms, absl::FunctionRef<bool(const Watched&)> is_orphan) {
   open_.Expire(now);
+  unsure_.Expire(now);
   std::map<uint64_t, note::Request> by_number;
   for (auto next = watched_.begin(); next != watched_.end();) {
     auto& [key, entry] = *next++;
     if (now < entry.watched.since + kWatchedMs) {
-      entry.orphan_since =
-          is_orphan(entry.watched) ? std::min(entry.orphan_since, now) : UINT64_MAX;
+      entry.orphan_since = now >= entry.watched.not_before && is_orphan(entry.watched)
+                               ? std::min(entry.orphan_since, now)
+                               : UINT64_MAX;
       if (now < entry.orphan_since || now - entry.orphan_since < grace_ms) continue;
       by_number[entry.number] = entry.watched.request;
     }

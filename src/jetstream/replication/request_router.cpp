@@ -5,6 +5,7 @@
 
 #include <absl/hash/hash.h>
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
@@ -14,9 +15,6 @@
 
 namespace martlet::jetstream {
 namespace {
-
-// For RequestLedger::Watched: a transfer settles who answers, as long as the stream exists.
-constexpr ServerId kEitherLeader = UINT64_MAX;
 
 uint64_t RequestKey(const Account& account, const Incoming& message) {
   return MessageKey(message, base::HashBytes(account.name(), 0));
@@ -73,6 +71,11 @@ unsigned RequestRouter::ShardOf(const note::Request& request) const {
 bool RequestRouter::IsForMeta(const Account& account, const RequestTarget& target) const {
   return !account.enabled() || !target.is_stream || target.scope != Scope::kStream ||
          cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
+}
+
+bool RequestRouter::IsSettledByReceipt(const Account& account, const RequestTarget& target) const {
+  return target.scope == Scope::kStream && account.enabled() &&
+         cluster_.receipts().are_sent_by_all();
 }
 
 void RequestRouter::PassOn(const Account& account, const RequestTarget& target, ServerId leader,
@@ -165,15 +168,21 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
       !IsFirstCopy(account, message, false)) {
     return nullptr;
   }
-  if (!message.reply.empty())
-    cluster_.receipts().ledger().OnHeard(RequestKey(account, message),
-                                         cluster_.engine().timers.now());
+  Receipts& receipts = cluster_.receipts();
+  const uint64_t key = RequestKey(account, message);
+  const bool expects_receipt = !message.reply.empty() && receipts.OnHeard(key, sender);
+  Strand* const strand = RouteFirstCopy(account, target, message, sender, expects_receipt);
+  if (expects_receipt && target.scope == Scope::kStream && !receipts.ledger().IsWatched(key))
+    Watch(account, target, RequestLedger::kAnyLeader, message);
+  return strand;
+}
+
+Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& target,
+                                      const Incoming& message, const Sender& sender,
+                                      bool expects_receipt) {
   Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_for_meta = IsForMeta(account, target);
-  // Both ends of a transfer drop their copies if the stream is deleted meanwhile.
-  if (!is_for_meta && replica != nullptr && replica->transfers())
-    Watch(account, target, kEitherLeader, message);
   if (!is_for_meta && replica != nullptr && replica->incoming.takes_copies())
     return &replica->strand();
   const bool leads_meta = is_for_meta && cluster_.shared_meta().view().leads;
@@ -183,10 +192,11 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
                     ? replica != nullptr && replica->watch.Predates(sender)
                     : cluster_.shared_meta().PredatesLeader(sender);
   if (leads_meta && meta_term_.is_inherited && cluster_.shared_meta().PredatesLeader(sender)) {
-    if (meta_requests.TakeInherited(RequestKey(account, message))) return nullptr;
+    if (TakeInherited(account, target, message)) return nullptr;
     is_old = WasAway();
   }
-  const bool is_recent = is_for_meta && !leads_meta;
+  const bool is_recent =
+      is_for_meta && !leads_meta && (expects_receipt || !IsSettledByReceipt(account, target));
   if (is_recent) Remember(account, message);
   if (is_old && !target.repeats) {
     // The next leader must not take it for a request that nobody has performed.
@@ -223,6 +233,8 @@ void RequestRouter::Remember(const Account& account, const Incoming& message) {
 }
 
 void RequestRouter::OnNewStream(const StreamKey& key) {
+  // Its leader has not had those for an earlier stream of that name.
+  if (deleted_.Find(AssetKey(key.account, key.name, {})) != nullptr) LeaveTo(0, key);
   if (!std::exchange(has_recent_streams_, false)) return;
   std::erase_if(recent_, [&](const Kept& kept) {
     const bool is_for_it = kept.stream == key.name && kept.request.account == key.account;
@@ -244,6 +256,15 @@ bool RequestRouter::WasAway() const {
   return WallMs(cluster_) >= away_from_ || now < was_away_until_;
 }
 
+bool RequestRouter::TakeInherited(const Account& account, const RequestTarget& target,
+                                  const Incoming& message) {
+  if (!cluster_.engine().directory.meta_requests().TakeInherited(RequestKey(account, message)))
+    return false;
+  if (IsSettledByReceipt(account, target) && IsForMeta(account, target))
+    Watch(account, target, RequestLedger::kAnyLeader, message, kKeepMs);
+  return true;
+}
+
 void RequestRouter::FollowMetaTerm() {
   const uint64_t now = cluster_.engine().timers.now();
   MetaRequests& meta_requests = cluster_.engine().directory.meta_requests();
@@ -262,15 +283,17 @@ void RequestRouter::FollowMetaTerm() {
     const Incoming message = ViewOf(*account, kept.request);
     const RequestTarget target = TargetOf(message);
     // The leader of a stream that this server did not know yet may have performed it.
-    const bool is_sure = IsForMeta(*account, target) &&
-                         (target.scope != Scope::kStream || target.repeats || !account->enabled());
-    if (term.is_inherited && is_sure)
+    const bool needs_receipt = IsSettledByReceipt(*account, target);
+    const bool is_sure =
+        IsForMeta(*account, target) &&
+        (target.scope != Scope::kStream || needs_receipt || target.repeats || !account->enabled());
+    if (term.is_inherited && is_sure && !needs_receipt)
       cluster_.receipts().ledger().Unwatch(RequestKey(*account, message));
     if (!term.is_inherited) {
       meta_requests.Add(RequestKey(*account, message), now);
-    } else if (!meta_requests.TakeInherited(RequestKey(*account, message)) && is_sure) {
+    } else if (!TakeInherited(*account, target, message) && is_sure) {
       kept.until = now + kKeepMs;
-      kept.is_own = !WasAway();
+      kept.is_own = !needs_receipt && !WasAway();
       Keep(std::move(kept));
     }
   }
@@ -284,19 +307,23 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
   // A request is on the wrong shard if it was queued before the server joined its cluster.
   if (is_for_stream ? context.stream == nullptr
                     : ShardOf(account.name(), target) != context.engine.shard) {
-    return Keep(account, message);
+    return is_for_stream && IsForMeta(account, target) ? KeepForMeta(account, target, message)
+                                                       : Keep(account, message);
   }
+  const auto is_deleted = [&] {
+    return target.scope == Scope::kStream && WasDeleted(account, target.name, {});
+  };
   if (!is_for_stream) {
     MetaRequests& meta_requests = context.engine.directory.meta_requests();
     const bool is_confirmed = !meta_requests.is_closed() && cluster_.shared_meta().Confirm();
-    if (!is_confirmed && !meta_requests.is_closed()) return Keep(account, message);
+    if (!is_confirmed && !meta_requests.is_closed()) return KeepForMeta(account, target, message);
     // It is the successor's, or this server's again if the transfer fails.
     if (!is_confirmed ||
         !meta_requests.Add(RequestKey(account, message), context.engine.timers.now())) {
-      // A successor that had not heard of the deletion has left it to the stream's leader.
-      const bool is_deleted = target.scope == Scope::kStream &&
-                              WasDeleted(account, target.name, {}) && IsForMeta(account, target);
-      return is_deleted ? Keep(account, message) : Remember(account, message);
+      // A successor that had not heard of a deletion has left it to the stream's leader.
+      return IsSettledByReceipt(account, target) || is_deleted()
+                 ? KeepForMeta(account, target, message)
+                 : Remember(account, message);
     }
   }
   if (!account.enabled()) {
@@ -312,17 +339,29 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     if (is_for_stream && !message.reply.empty())
       cluster_.receipts().Track(context, CopyOf(account, message), RequestKey(account, message));
   } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
-    if (WasAnsweredBeforeDeletion(account, target.name, message)) return;
+    // A deletion can overtake both a request and its receipt.
+    if (!IsAnswered(account, message))
+      cluster_.receipts().AwaitLast({account.name(), std::string(target.name)});
+    if (is_deleted() && IsAnswered(account, message)) return;
     PerformRequest(account, context, message, StreamNotFound());
   } else {
-    if (target.repeats) Keep(account, message);
-    return;
+    return target.repeats ? KeepForMeta(account, target, message)
+                          : Watch(account, target, 0, message);
   }
   SendReceipt(account, context, message);
 }
 
 void RequestRouter::Keep(const Account& account, const Incoming& message) {
   Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, true});
+}
+
+// Meanwhile another may say "not found", and the client may create the stream.
+void RequestRouter::KeepForMeta(const Account& account, const RequestTarget& target,
+                                const Incoming& message) {
+  Keep({.request = CopyOf(account, message),
+        .until = cluster_.engine().timers.now() + kKeepMs,
+        .is_own = true,
+        .is_in_doubt = target.scope == Scope::kStream && account.enabled()});
 }
 
 void RequestRouter::Keep(Kept kept) {
@@ -364,24 +403,24 @@ bool RequestRouter::IsAnswered(const Account& account, const Incoming& message) 
 }
 
 void RequestRouter::Watch(const Account& account, const RequestTarget& target, ServerId leader,
-                          const Incoming& message) {
+                          const Incoming& message, uint64_t wait_ms) {
   if (message.reply.empty() || !cluster_.receipts().are_complete()) return;
   if (leader == 0) {
     const auto stream = cluster_.state().Find({account.name(), std::string(target.name)});
     if (stream != nullptr && stream->peers.size() == 1) leader = stream->peers.front().server();
   }
-  cluster_.receipts().ledger().Watch(
-      RequestKey(account, message),
-      {CopyOf(account, message), leader, cluster_.engine().timers.now()});
+  const uint64_t now = cluster_.engine().timers.now();
+  cluster_.receipts().ledger().Watch(RequestKey(account, message),
+                                     {CopyOf(account, message), leader, now, now + wait_ms});
 }
 
 // A leader that is only silent may yet answer, unless it has been replaced.
 bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
-  const auto& [request, leader, since] = watched;
+  const auto& [request, leader, since, not_before] = watched;
   const Account* const account = cluster_.engine().find_account(request.account);
   if (account == nullptr) return false;
   const RequestTarget target = TargetOf(ViewOf(*account, request));
-  if (leader == kEitherLeader && !IsForMeta(*account, target)) return false;
+  if (leader == RequestLedger::kAnyLeader && !IsForMeta(*account, target)) return false;
   // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
   if (target.scope == Scope::kStream && WasDeleted(*account, target.name, {}) &&
       cluster_.engine().timers.now() < since + kKeepMs &&
@@ -390,14 +429,14 @@ bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   const Action action = Decide(*account, target, false).action;
   return action == Action::kPerform ||
          (action != Action::kLeave && leader != 0 && leader != cluster_.self() &&
-          leader != kEitherLeader && !cluster_.servers().IsReachable(leader));
+          leader != RequestLedger::kAnyLeader && !cluster_.servers().IsReachable(leader));
 }
 
-void RequestRouter::OnTransferred(const StreamKey& key) {
-  cluster_.receipts().ledger().Unwatch([&](const RequestLedger::Watched& one) {
-    const RequestTarget target = TargetOf({.subject = one.request.subject});
+void RequestRouter::LeaveTo(ServerId leader, const StreamKey& key) {
+  cluster_.receipts().ledger().LeaveTo(leader, [&](const note::Request& request) {
+    const RequestTarget target = TargetOf({.subject = request.subject});
     return target.scope == Scope::kStream && target.name == key.name &&
-           one.request.account == key.account && one.leader != kEitherLeader;
+           request.account == key.account;
   });
 }
 
@@ -407,15 +446,6 @@ void RequestRouter::OnDeleted(const StreamKey& key, std::string_view consumer) {
 
 void RequestRouter::OnStateCopied() {
   may_lack_deletions_until_ = cluster_.engine().timers.now() + kDeletedMs;
-}
-
-// A deletion can overtake both a request and its receipt.
-bool RequestRouter::WasAnsweredBeforeDeletion(const Account& account, std::string_view stream,
-                                              const Incoming& message) {
-  if (!WasDeleted(account, stream, {})) return false;
-  if (!IsAnswered(account, message))
-    cluster_.receipts().AwaitLast({account.name(), std::string(stream)});
-  return IsAnswered(account, message);
 }
 
 bool RequestRouter::WasDeleted(const Account& account, std::string_view stream,
@@ -471,6 +501,7 @@ void RequestRouter::Tick() {
 void RequestRouter::Retry() {
   const uint64_t now = cluster_.engine().timers.now();
   ForgetRecent(now);
+  CHECK(kept_.empty() == (kept_bytes_ == 0) && recent_.empty() == (recent_bytes_ == 0));
   if (cluster_.shared_meta().view().leads) FollowMetaTerm();
   for (Kept& kept : std::exchange(kept_, {})) {
     kept_bytes_ -= kept.request.bytes();
@@ -518,13 +549,18 @@ bool RequestRouter::Dispatch(Kept& kept) {
   }
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
-  const bool finds_no_stream = target.scope == Scope::kStream && IsForMeta(*account, target) &&
-                               WasDeleted(*account, target.name, {});
-  if (decision.action == Action::kLeave &&
-      (!kept.is_own || ((target.repeats || finds_no_stream) && decision.leader != 0))) {
-    if (!kept.is_own) Watch(*account, target, decision.leader, ViewOf(*account, kept.request));
-    kept.is_own ? cluster_.notes().Send(decision.leader, std::move(kept.request))
-                : PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
+  const bool finds_no_stream =
+      target.scope == Scope::kStream && IsForMeta(*account, target) &&
+      (account->Find(std::string(target.name)) == nullptr || WasDeleted(*account, target.name, {}));
+  if (decision.action == Action::kLeave && kept.is_own && decision.leader != 0 &&
+      (target.repeats || finds_no_stream)) {
+    cluster_.notes().Send(decision.leader, std::move(kept.request));
+    return true;
+  }
+  kept.is_own &= !kept.is_in_doubt;
+  if (decision.action == Action::kLeave && !kept.is_own) {
+    Watch(*account, target, decision.leader, ViewOf(*account, kept.request));
+    PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
   // A leader that this server did not know of may have performed it.

@@ -30,6 +30,9 @@ class Strand;
 /// the successor answers those without a receipt (RequestLedger). They are in doubt, so it performs
 /// them only if a second time does no harm, and else says that JetStream was unavailable.
 ///
+/// Every server watches each request about a stream until its receipt. So if the stream is deleted,
+/// whichever server leads the meta group by then says "not found" to those that have none.
+///
 /// All stream shards hear each request too, and one decides: see ShardOf().
 ///
 /// Ownership: the cluster's.
@@ -77,7 +80,7 @@ class RequestRouter {
   /// It has missed entries of the meta group, in which streams may have come and gone.
   void OnStateCopied();
   /// This server leads by a transfer, which has settled all requests for the stream.
-  void OnTransferred(const StreamKey& key);
+  void OnTransferred(const StreamKey& key) { LeaveTo(RequestLedger::kAnyLeader, key); }
   /// This server has learned of a stream, whose leader has had the recent requests for it.
   void OnNewStream(const StreamKey& key);
 
@@ -95,6 +98,7 @@ class RequestRouter {
     uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
     bool is_recent = false;       // `recent_` has it too
     std::string stream = {};      // in `recent_`: its leader answers, if it exists
+    bool is_in_doubt = false;     // though it is this server's own
   };
   struct SystemWait {
     uint64_t key = 0;
@@ -109,6 +113,10 @@ class RequestRouter {
 
   /// Whether the meta leader decides about it.
   bool IsForMeta(const Account& account, const RequestTarget& target) const;
+  /// Whether only the ledger knows if it had an answer, which may be from either kind of leader.
+  bool IsSettledByReceipt(const Account& account, const RequestTarget& target) const;
+  Strand* RouteFirstCopy(Account& account, const RequestTarget& target, const Incoming& message,
+                         const Sender& sender, bool expects_receipt);
   /// For a request that is left to `leader`.
   void PassOn(const Account& account, const RequestTarget& target, ServerId leader,
               const Incoming& message);
@@ -119,6 +127,12 @@ class RequestRouter {
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
+  /// For one that this server could not finish as the meta leader.
+  void KeepForMeta(const Account& account, const RequestTarget& target, const Incoming& message);
+  /// Whether the previous meta leader has taken it.
+  bool TakeInherited(const Account& account, const RequestTarget& target, const Incoming& message);
+  /// For the watched requests about that stream.
+  void LeaveTo(ServerId leader, const StreamKey& key);
   void Remember(const Account& account, const Incoming& message);
   /// If this server has become the meta leader, or has stayed it, it takes what the transfer has
   /// left.
@@ -128,12 +142,9 @@ class RequestRouter {
   bool WasAway() const;
   void ForgetRecent(uint64_t up_to);
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
-             const Incoming& message);
+             const Incoming& message, uint64_t wait_ms = 0);
   bool IsOrphan(const RequestLedger::Watched& watched) const;
   bool WasDeleted(const Account& account, std::string_view stream, std::string_view consumer) const;
-  /// It may suspend the turn.
-  bool WasAnsweredBeforeDeletion(const Account& account, std::string_view stream,
-                                 const Incoming& message);
   /// Whether it may be the late copy of a creation, from before a deletion or an update.
   bool MayBeOutdated(const Account& account, const Context& turn, const Incoming& message) const;
   void SendReceipt(const Account& account, Context& turn, const Incoming& message);

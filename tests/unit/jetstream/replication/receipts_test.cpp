@@ -45,6 +45,18 @@ TEST(RequestLedger, OrphansComeOnceAndInOrderUnlessALastReceiptArrives) {
   EXPECT_EQ(take(300), "");
 }
 
+TEST(RequestLedger, AMissedReceiptKeepsEqualRequestsUnwatched) {
+  RequestLedger ledger;
+  ledger.OnHeard(1, 0);
+  ledger.OnReceiptUnsure(1, 0);
+  for (uint64_t now = 1000; now < 3 * RequestLedger::kKeptMs; now += 1000) {
+    ledger.OnHeard(1, now);
+    ledger.Watch(1, {{}, 0, now});
+    ledger.OnAnswered(1, now);
+    EXPECT_TRUE(ledger.TakeOrphans(now, 0, [](const auto&) { return true; }).empty()) << now;
+  }
+}
+
 TEST(FetchLedger, ARecordThatComesFirstCountsUnlessItsRequestMayNeverCome) {
   FetchLedger ledger(0);
   const auto is_lost_after_early_record = [&](const char* consumer, uint64_t now) {
@@ -206,6 +218,55 @@ TEST(Receipts, ARequestIsAnsweredIfItsStreamIsDeletedDuringATransfer) {
     world.Send(meta, "STREAM.DELETE.S");
     world.Pass(4000);
     EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << ms << testing::PrintToString(codes);
+  }
+}
+
+TEST(Receipts, ARequestBehindADeletionIsAnsweredWhileEitherLeaderChanges) {
+  for (const char* const step_down : {"", "STREAM.LEADER.STEPDOWN.S"}) {
+    for (uint64_t ms = 0; ms < 24; ms += 2) {
+      ReceiptWorld world(ms);
+      const size_t meta = world.Leader(true);
+      if (*step_down != '\0') {
+        world.Send(meta, step_down,
+                   R"({"placement":{"preferred":")" + world.servers[meta].name + "\"}}");
+      } else {
+        world.At(world.now() + 12, [&] { world.servers[meta].cluster().HandOver(true); });
+      }
+      world.Pass(ms);
+      world.Send(meta, "STREAM.DELETE.S");
+      const size_t first = world.answers.size();
+      for (size_t i = 0; i < 60; ++i) {
+        world.Send(i % 3, "STREAM.PURGE.S");
+        world.Pass(i % 3 / 2);
+      }
+      world.Pass(4000);
+      for (size_t i = first; i < world.answers.size(); ++i) {
+        const Codes& codes = world.answers[i];
+        ASSERT_TRUE(codes == Codes{0} || codes == Codes{10059})
+            << step_down << " at " << ms << ", request " << i << testing::PrintToString(codes);
+      }
+    }
+  }
+}
+
+TEST(Receipts, ANewMetaLeaderTakesOverNoRequestFromBeforeItsStart) {
+  for (const uint64_t fence : {uint64_t{0}, UINT64_MAX}) {
+    ReceiptWorld world(1);
+    const size_t meta = world.Leader(true);
+    Cluster& heir = world.servers[(meta + 1) % 3].cluster();
+    Account& account = *heir.engine().find_account("$G");
+    int answers = 0;
+    world.Listen(meta, "_INBOX.old", [&](const auto&) { ++answers; });
+    EXPECT_EQ(heir.router().Route(account, {account.id(), "$JS.API.STREAM.INFO.T", "_INBOX.old"},
+                                  {.fence = fence}),
+              nullptr);
+    for (const size_t other : {(meta + 2) % 3, meta}) {
+      world.servers[other].cluster().HandOver(true);
+      world.Pass(100);
+    }
+    world.Pass(3000);
+    ASSERT_TRUE(heir.meta().leads());
+    EXPECT_EQ(answers, fence == 0 ? 0 : 1);
   }
 }
 
