@@ -42,7 +42,7 @@ void Leadership::TryToBegin() {
   if (!replica_.group().is_leader() || replica_.group().applied().term != replica_.group().term() ||
       replica_.group().applied().index != replica_.group().last_index())
     return;
-  if (replica_.succession.AwaitsTransfer()) return;
+  if (is_deleted_ || replica_.succession.AwaitsTransfer()) return;
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
@@ -165,6 +165,7 @@ void Leadership::Await(absl::FunctionRef<bool()> is_done) {
     replica_.ApplyCommitted();
     if (!Propose(true)) return Resign();
     if (is_done()) return;
+    if (is_deleted_ && replica_.has_other_voters()) return Resign();
     // The majority may need a member that waits for a copy, which takes a clean log.
     if (replica_.sender.has_requests() && replica_.now() >= began + kRetryMs) return Resign();
     if (!replica_.group().has_next()) replica_.Wait();
@@ -205,8 +206,23 @@ void Leadership::FlushAtEndOfTurn() {
   });
 }
 
+void Leadership::OnDeletionCommitted() {
+  is_deleted_ = true;
+  replica_.Poke();
+}
+
+void Leadership::TellDeletion() {
+  cluster_.receipts().Close(strand_, replica_.group().id());
+  strand_.stream->OnDeleted();
+  TellAction(*strand_.stream, "DELETED", "delete");
+}
+
 void Leadership::Resign() {
-  strand_.outbox.Discard();
+  if (is_deleted_) {
+    strand_.outbox.Bypass([this] { TellDeletion(); });
+  } else {
+    cluster_.receipts().Discard(strand_);
+  }
   for (const std::unique_ptr<Task>& task : strand_.tasks) task->OnResigned();
   StopStream();
   if (replica_.store().has_uncommitted() && !strand_.engine.closes)

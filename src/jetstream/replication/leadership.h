@@ -54,6 +54,10 @@ class Leadership : private ReplicaPart {
   void Resign();
   /// Without undoing anything.
   void StopStream();
+  /// The other members go, so a turn must not wait for them.
+  void OnDeletionCommitted();
+  /// To the clients that wait, in place of what was to follow a commit.
+  void TellDeletion();
   /// Ends the Stream of the strand; see Consumer::Resign().
   static void Unload(Strand& strand);
 
@@ -66,6 +70,7 @@ class Leadership : private ReplicaPart {
   bool Propose(bool at_once);
   void Await(absl::FunctionRef<bool()> is_done);
 
+  bool is_deleted_ = false;
   uint64_t leading_term_ = 0;
   int64_t leads_since_ns_ = 0;
   bool is_newly_elected_ = false;

@@ -19,13 +19,14 @@ bool PerformedRequests::TakesRepeats(const Assignment& stream) const {
 
 void PerformedRequests::Send(const Assignment& stream, note::Request request) {
   EngineContext& engine = cluster_.engine();
-  // A server that hands over would not be there to repeat it.
-  if (!cluster_.hands_over() && TakesRepeats(stream) &&
-      sent_bytes_ + request.bytes() <= kBytesMax) {
+  // A server that leaves without a successor would not be there to repeat it.
+  const bool leaves =
+      engine.is_held || (cluster_.hands_over() && cluster_.servers().Reachable().empty());
+  if (!leaves && TakesRepeats(stream) && sent_bytes_ + request.bytes() <= kBytesMax) {
     const uint64_t now = engine.timers.now();
     request.token = engine.random.Next();
     sent_bytes_ += request.bytes();
-    sent_.push_back({stream.key, request, now + kRepeatMs, now + RequestLedger::kWatchedMs});
+    sent_.push_back({stream.key, request, now + kRepeatMs, now + RequestLedger::kWatchedMs, now});
   }
   for (const ServerId server : stream.Servers()) cluster_.notes().Send(server, request);
 }
@@ -123,11 +124,15 @@ std::vector<note::Request> PerformedRequests::Take(Context& turn, const StreamKe
 // An older one lacks a majority. Without an assignment the stream was deleted, unless the note has
 // only overtaken its entry.
 bool PerformedRequests::OwesAnswers() const {
-  return std::ranges::any_of(waiting_, [&](const auto& one) {
-    return cluster_.engine().timers.now() - one.second.back().since <
-           (cluster_.state().Find(one.first) != nullptr ? RequestRouter::kKeepMs
-                                                        : cluster_.TickMs());
-  });
+  const uint64_t now = cluster_.engine().timers.now();
+  const auto is_open = [&](const Sent& sent) {
+    return now - sent.since < RequestRouter::kKeepMs && !IsAnswered(sent.request);
+  };
+  return std::ranges::any_of(sent_, is_open) || std::ranges::any_of(waiting_, [&](const auto& one) {
+           return now - one.second.back().since < (cluster_.state().Find(one.first) != nullptr
+                                                       ? RequestRouter::kKeepMs
+                                                       : cluster_.TickMs());
+         });
 }
 
 void PerformedRequests::Drop(const StreamKey& key) {

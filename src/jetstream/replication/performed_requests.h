@@ -37,7 +37,7 @@ class PerformedRequests {
   /// with a token.
   std::vector<note::Request> Take(Context& turn, const StreamKey& key, uint64_t config_version);
   bool Has(const StreamKey& key) const { return waiting_.contains(key); }
-  /// Whether this server may have to answer any.
+  /// Whether this server may have to answer or repeat any.
   bool OwesAnswers() const;
   /// Another server leads. Those for which it will send a receipt stay until then.
   void Drop(const StreamKey& key);
@@ -59,6 +59,7 @@ class PerformedRequests {
     note::Request request;
     uint64_t due = 0;
     uint64_t until = 0;
+    uint64_t since = 0;
   };
 
   bool IsAnswered(const note::Request& request) const;

@@ -82,16 +82,28 @@ void Receipts::Track(Context& turn, note::Request request, uint64_t key) {
   turn.outbox.Defer([tracked] {});
 }
 
-void Receipts::Close(Context& turn, GroupId group) {
-  const StreamKey key = {turn.account_name, turn.name};
+std::vector<std::shared_ptr<const Receipts::Tracked>> Receipts::TakeUnanswered(Context& turn) {
   std::vector<std::shared_ptr<const Tracked>> unanswered;
   for (const std::weak_ptr<const Tracked>& weak : tracked_) {
     if (auto one = weak.lock(); one != nullptr && one->turn == &turn)
       unanswered.push_back(std::move(one));
   }
   turn.outbox.Discard();
+  return unanswered;
+}
+
+void Receipts::Discard(Context& turn) {
+  const uint64_t now = cluster_.engine().timers.now();
+  for (const std::shared_ptr<const Tracked>& one : TakeUnanswered(turn)) {
+    ledger_.OnHeard(one->key, now);
+    if (are_complete()) ledger_.Watch(one->key, {one->request, 0, now});
+  }
+}
+
+void Receipts::Close(Context& turn, GroupId group) {
+  const StreamKey key = {turn.account_name, turn.name};
   Account& account = *cluster_.engine().find_account(key.account);
-  for (const std::shared_ptr<const Tracked>& one : unanswered) {
+  for (const std::shared_ptr<const Tracked>& one : TakeUnanswered(turn)) {
     PerformRequest(account, turn, ViewOf(account, one->request), StreamNotFound());
     Send(key, one->key);
   }

@@ -45,7 +45,9 @@ class Receipts {
 
   /// The answer to this request waits in the outbox of `turn`, which a deletion discards.
   void Track(Context& turn, note::Request request, uint64_t key);
-  /// Discards that outbox, says "not found" to those requests, and sends the last receipt.
+  /// Discards that outbox. Those requests count as unanswered again.
+  void Discard(Context& turn);
+  /// Discards it, says "not found" to those requests, and sends the last receipt.
   void Close(Context& turn, GroupId group);
   void ExpectLast(const StreamKey& key, GroupId group);
   /// Suspends the calling turn until that has come, but not beyond kLastMs after the deletion.
@@ -68,6 +70,7 @@ class Receipts {
 
   bool AwaitsStatuses() const;
   bool HasMetAll() const;
+  std::vector<std::shared_ptr<const Tracked>> TakeUnanswered(Context& turn);
 
   Cluster& cluster_;
   RequestLedger ledger_;

@@ -356,13 +356,7 @@ bool Replica::Remove(bool stream_is_deleted) {
   is_removed_ = true;
   if (!leads()) return true;
   // The other members go too, so what is in flight may never be committed.
-  if (!stream_is_deleted) {
-    strand_.outbox.Discard();
-  } else {
-    cluster_.receipts().Close(strand_, group_->id());
-    strand_.stream->OnDeleted();
-    TellAction(*strand_.stream, "DELETED", "delete");
-  }
+  stream_is_deleted ? leadership.TellDeletion() : cluster_.receipts().Discard(strand_);
   leadership.StopStream();
   return true;
 }

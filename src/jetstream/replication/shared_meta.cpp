@@ -5,6 +5,7 @@
 
 #include "jetstream/gather.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
 #include "jetstream/replication/shared_reads.h"
 
 namespace martlet::jetstream {
@@ -68,8 +69,13 @@ void SharedMeta::Follow(const MetaDelta& delta) {
     if (cluster_.state().Find(stream->key) == nullptr) cluster_.router().OnNewStream(stream->key);
   }
   for (const StreamKey& key : delta.removed_streams) {
-    if (const auto stream = cluster_.state().Find(key); stream != nullptr && cluster_.Owns(key))
-      cluster_.receipts().ExpectLast(key, stream->group);
+    const auto stream = cluster_.state().Find(key);
+    if (stream == nullptr || !cluster_.Owns(key)) continue;
+    cluster_.receipts().ExpectLast(key, stream->group);
+    Replica* const replica = cluster_.replicas().Find(key);
+    if (!has_servers && replica != nullptr && replica->leads() &&
+        replica->group().id() == stream->group)
+      replica->leadership.OnDeletionCommitted();
   }
   cluster_.state().Apply(delta);
   if (has_servers) {

@@ -38,18 +38,23 @@ void CheckGone(NatsClient& client, const std::string& name) {
 }
 
 // While the stream is being deleted.
-void AskMeanwhile(World& world, Chance& chance, const std::string& name) {
+void AskMeanwhile(World& world, Chance& chance, const std::string& name, const std::string& config,
+                  int& asking) {
   NatsClient client(world, chance, "asker-" + name);
   for (int left = 3; left > 0; --left) {
-    const char* const operation = chance.Pick({"STREAM.INFO.", "STREAM.PURGE.", "CONSUMER.LIST."});
-    client.Request(absl::StrCat("$JS.API.", operation, name), "", {kStreamNotFound});
+    const std::string operation =
+        chance.Pick({"STREAM.INFO.", "STREAM.PURGE.", "STREAM.UPDATE.", "CONSUMER.LIST."});
+    client.Request(absl::StrCat("$JS.API.", operation, name),
+                   operation == "STREAM.UPDATE." ? config : "", {kStreamNotFound});
   }
+  --asking;
   client.Idle(2 * kSecond);  // for second answers
 }
 
 void OwnStreams(World& world, Chance& chance, int64_t owner) {
   std::vector<std::string> kept;
   std::vector<std::string> deleted;
+  int asking = 0;
   Tasks others(chance);
   for (int64_t number = owner * 1000; world.is_running(); ++number) {
     const Time began = Now();
@@ -67,12 +72,20 @@ void OwnStreams(World& world, Chance& chance, int64_t owner) {
       kept.push_back(name);
     } else {
       if (chance.OneIn(2)) client.Retry("$JS.API.STREAM.UPDATE." + name, stream.Config(replicas));
-      if (chance.OneIn(3))
-        others.Start([&world, name](Chance& own) { AskMeanwhile(world, own, name); });
+      if (chance.OneIn(3)) {
+        ++asking;
+        others.Start([&, name, config = stream.Config(replicas)](Chance& own) {
+          AskMeanwhile(world, own, name, config, asking);
+        });
+        if (chance.OneIn(2)) Sleep(chance.Spread(100 * kMicrosecond, 5 * kMillisecond));
+      }
       const Message answer = client.Retry("$JS.API.STREAM.DELETE." + name, "", {kStreamNotFound});
       if (answer.Error() != 0 && world.IsCalmSince(began)) Fail("a stream is not found", name);
       if (world.IsCalmSince(began)) CheckGone(client, name);
-      deleted.push_back(name);
+      // Nothing that was answered for the old stream may reach a new one of that name.
+      const bool returns = asking == 0 && world.IsCalmSince(began) && chance.OneIn(6);
+      if (returns) CreateAndUse(world, client, stream, replicas);
+      (returns ? kept : deleted).push_back(name);
     }
     client.Think();
   }

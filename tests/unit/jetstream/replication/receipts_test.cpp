@@ -249,6 +249,25 @@ TEST(Receipts, ARequestBehindADeletionIsAnsweredWhileEitherLeaderChanges) {
   }
 }
 
+TEST(Receipts, AMetaLeaderLeavesOnlyWhenAnUpdateBeforeADeletionHasItsAnswer) {
+  for (uint64_t ms = 0; ms < 12; ++ms) {
+    ReceiptWorld world(ms);
+    const size_t meta = world.Leader(true);
+    const size_t via = (meta + 1) % 3;
+    const Codes& codes =
+        world.Send(via, "STREAM.UPDATE.S", R"({"name":"S","num_replicas":3,"max_msgs":1})");
+    world.Send(via, "STREAM.DELETE.S");
+    world.Pass(ms);
+    Cluster& leaving = world.servers[meta].cluster();
+    leaving.HandOver(true);
+    ASSERT_TRUE(world.Await([&] { return leaving.has_handed_over(); }));
+    world.Pass(20);
+    world.servers[meta].Kill(false);
+    world.Pass(5000);
+    EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << ms << testing::PrintToString(codes);
+  }
+}
+
 TEST(Receipts, ANewMetaLeaderTakesOverNoRequestFromBeforeItsStart) {
   for (const uint64_t fence : {uint64_t{0}, UINT64_MAX}) {
     ReceiptWorld world(1);
