@@ -310,7 +310,7 @@ void MetaGroup::ContinueCopy() {
       copy->member.index >= std::max<uint64_t>(group_->applied().index, 1)) {
     if (!Write(copy->member, copy->state, false)) return;
     saved_index_ = copy->member.index;
-    if (has_state()) cluster_.router().OnStateCopied();
+    if (has_state()) cluster_.router().changes().OnStateCopied(cluster_.engine().timers.now());
     group_->Install(copy->member.position());
     group_->Checkpointed(copy->member.position());
     asks_not_before_ = 0;

@@ -44,7 +44,14 @@ bool Receipts::OnHeard(uint64_t request, const Sender& sender) {
 
 void Receipts::Send(Context& turn, StreamKey key, uint64_t request) {
   ledger_.OnAnswered(request, cluster_.engine().timers.now());
-  turn.outbox.Defer([this, key = std::move(key), request] { Send(key, request); });
+  // "Not found" goes the way of the meta group's entries, so that no creation overtakes it.
+  const bool goes_first =
+      !cluster_.team().is_first() && !key.name.empty() && turn.stream == nullptr;
+  turn.outbox.Defer([this, key = std::move(key), request, goes_first] {
+    if (!goes_first) return Send(key, request);
+    cluster_.team().Post(0,
+                         [key, request](Cluster& first) { first.receipts().Send(key, request); });
+  });
 }
 
 void Receipts::Send(const StreamKey& key, uint64_t request) {

@@ -204,7 +204,8 @@ void ReplicaStore::OnDeletion(std::string_view consumer) {
   if (part_ == Part::kLog || found == consumers_.end()) return;
   if (changed_consumers_) changed_consumers_->emplace_back(consumer);
   if (found->second.is_durable() && context_.engine.cluster != nullptr)
-    context_.engine.cluster->router().OnDeleted({context_.account_name, context_.name}, consumer);
+    context_.engine.cluster->router().changes().OnDeleted(
+        {context_.account_name, context_.name, consumer}, context_.engine.timers.now());
   consumers_.erase(found);
 }
 

@@ -20,14 +20,6 @@ uint64_t RequestKey(const Account& account, const Incoming& message) {
   return MessageKey(message, base::HashBytes(account.name(), 0));
 }
 
-uint64_t AssetKey(std::string_view account, std::string_view stream, std::string_view consumer) {
-  return base::HashBytes(consumer, base::HashBytes(stream, base::HashBytes(account, 0)));
-}
-
-int32_t BodyKey(const Incoming& message) {
-  return static_cast<int32_t>(base::HashBytes(message.body, 0));
-}
-
 bool HasNamedConsumer(const Context& turn, const RequestTarget& target) {
   return turn.stream != nullptr &&
          turn.stream->consumers().Find(std::string(target.consumer)) != nullptr;
@@ -183,13 +175,17 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
   Replica* const replica = cluster_.replicas().Find({account.name(), std::string(target.name)});
   if (target.steps_down && replica != nullptr) replica->succession.StayPut();
   const bool is_for_meta = IsForMeta(account, target);
-  if (!is_for_meta && replica != nullptr && replica->incoming.takes_copies())
+  // The creation of a stream can overtake a request, such as a purge that has had its answer.
+  const auto fence = is_for_meta ? std::nullopt : changes_.FenceOf({account.name(), target.name});
+  if (fence && IsAnswered(account, message)) return nullptr;
+  const bool predates_stream = sender.fence < fence.value_or(0);
+  if (!is_for_meta && !predates_stream && replica != nullptr && replica->incoming.takes_copies())
     return &replica->strand();
   const bool leads_meta = is_for_meta && cluster_.shared_meta().view().leads;
   if (leads_meta) FollowMetaTerm();
   MetaRequests& meta_requests = cluster_.engine().directory.meta_requests();
   bool is_old = target.scope == Scope::kStream
-                    ? replica != nullptr && replica->watch.Predates(sender)
+                    ? predates_stream || (replica != nullptr && replica->watch.Predates(sender))
                     : cluster_.shared_meta().PredatesLeader(sender);
   if (leads_meta && meta_term_.is_inherited && cluster_.shared_meta().PredatesLeader(sender)) {
     if (TakeInherited(account, target, message)) return nullptr;
@@ -232,9 +228,14 @@ void RequestRouter::Remember(const Account& account, const Incoming& message) {
   ForgetRecent(now);
 }
 
-void RequestRouter::OnNewStream(const StreamKey& key) {
+void RequestRouter::OnNewStream(const StreamKey& key, bool is_just_created) {
+  EngineContext& engine = cluster_.engine();
+  const bool returns = changes_.WasDeleted({key.account, key.name});
   // Its leader has not had those for an earlier stream of that name.
-  if (deleted_.Find(AssetKey(key.account, key.name, {})) != nullptr) LeaveTo(0, key);
+  if (returns) LeaveTo(0, key);
+  if (is_just_created)
+    changes_.OnCreated({key.account, key.name}, returns ? engine.host.FenceRoutes() : 0,
+                       engine.timers.now());
   if (!std::exchange(has_recent_streams_, false)) return;
   std::erase_if(recent_, [&](const Kept& kept) {
     const bool is_for_it = kept.stream == key.name && kept.request.account == key.account;
@@ -311,7 +312,7 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
                                                        : Keep(account, message);
   }
   const auto is_deleted = [&] {
-    return target.scope == Scope::kStream && WasDeleted(account, target.name, {});
+    return target.scope == Scope::kStream && changes_.WasDeleted({account.name(), target.name});
   };
   if (!is_for_stream) {
     MetaRequests& meta_requests = context.engine.directory.meta_requests();
@@ -330,8 +331,8 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     RefuseRequest(context, message);
   } else if (is_for_stream || target.scope != Scope::kStream) {
     if (target.type == "consumer_create" && HasNamedConsumer(context, target))
-      updated_.Touch(AssetKey(account.name(), target.name, target.consumer),
-                     context.engine.timers.now()) = BodyKey(message);
+      changes_.OnUpdated({account.name(), target.name, target.consumer}, message.body,
+                         context.engine.timers.now());
     PerformRequest(account, context, message);
     const bool is_postponed =
         !kept_.empty() && kept_.back().is_own && kept_.back().request.reply == message.reply;
@@ -422,7 +423,7 @@ bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   const RequestTarget target = TargetOf(ViewOf(*account, request));
   if (leader == RequestLedger::kAnyLeader && !IsForMeta(*account, target)) return false;
   // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
-  if (target.scope == Scope::kStream && WasDeleted(*account, target.name, {}) &&
+  if (target.scope == Scope::kStream && changes_.WasDeleted({account->name(), target.name}) &&
       cluster_.engine().timers.now() < since + kKeepMs &&
       !cluster_.receipts().HasLast({request.account, std::string(target.name)}))
     return false;
@@ -440,32 +441,17 @@ void RequestRouter::LeaveTo(ServerId leader, const StreamKey& key) {
   });
 }
 
-void RequestRouter::OnDeleted(const StreamKey& key, std::string_view consumer) {
-  deleted_.Touch(AssetKey(key.account, key.name, consumer), cluster_.engine().timers.now());
-}
-
-void RequestRouter::OnStateCopied() {
-  may_lack_deletions_until_ = cluster_.engine().timers.now() + kDeletedMs;
-}
-
-bool RequestRouter::WasDeleted(const Account& account, std::string_view stream,
-                               std::string_view consumer) const {
-  return deleted_.Find(AssetKey(account.name(), stream, consumer)) != nullptr;
-}
-
 bool RequestRouter::MayBeOutdated(const Account& account, const Context& turn,
                                   const Incoming& message) const {
   const RequestTarget target = TargetOf(message);
   if (target.type == "stream_create") {
-    return (WasDeleted(account, target.name, {}) ||
-            turn.engine.timers.now() < may_lack_deletions_until_) &&
+    return changes_.MayBeDeleted({account.name(), target.name}, turn.engine.timers.now()) &&
            cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
   }
   if (target.type != "consumer_create") return false;
-  if (!HasNamedConsumer(turn, target))
-    return !target.consumer.empty() && WasDeleted(account, target.name, target.consumer);
-  const int32_t* const last = updated_.Find(AssetKey(account.name(), target.name, target.consumer));
-  return last != nullptr && *last != BodyKey(message);
+  const RecentChanges::Name name = {account.name(), target.name, target.consumer};
+  return HasNamedConsumer(turn, target) ? changes_.WasUpdatedByAnother(name, message.body)
+                                        : !target.consumer.empty() && changes_.WasDeleted(name);
 }
 
 void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse) {
@@ -481,9 +467,8 @@ void RequestRouter::Tick() {
   if (WallMs(cluster_) >= away_from_) was_away_until_ = now + 2 * MetaRequests::kRememberedMs;
   if (cluster_.shared_meta().view().is_current)
     away_from_ = WallMs(cluster_) + MetaRequests::kRememberedMs;
-  deleted_.Expire(now);
+  changes_.Expire(now);
   cluster_.receipts().Tick();
-  updated_.Expire(now);
   const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };
   for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan))
     Keep({std::move(request), now + kKeepMs});
@@ -549,9 +534,9 @@ bool RequestRouter::Dispatch(Kept& kept) {
   }
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
-  const bool finds_no_stream =
-      target.scope == Scope::kStream && IsForMeta(*account, target) &&
-      (account->Find(std::string(target.name)) == nullptr || WasDeleted(*account, target.name, {}));
+  const bool finds_no_stream = target.scope == Scope::kStream && IsForMeta(*account, target) &&
+                               (account->Find(std::string(target.name)) == nullptr ||
+                                changes_.WasDeleted({account->name(), target.name}));
   if (decision.action == Action::kLeave && kept.is_own && decision.leader != 0 &&
       (target.repeats || finds_no_stream)) {
     cluster_.notes().Send(decision.leader, std::move(kept.request));

@@ -11,6 +11,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/replication/notes.h"
+#include "jetstream/replication/recent_changes.h"
 #include "jetstream/replication/request_ledger.h"
 
 namespace martlet::jetstream {
@@ -47,8 +48,6 @@ class RequestRouter {
   static constexpr uint64_t kNewAccountMs = 5000;
   static constexpr size_t kHeardMax = 65536;
   static constexpr size_t kRecentBytesMax = size_t{4} << 20;
-  /// A route that stalls for longer is closed as stale, with all that it holds.
-  static constexpr uint64_t kDeletedMs = 120'000;
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
 
@@ -75,14 +74,11 @@ class RequestRouter {
   void Refuse(note::Request request, ApiError error = NoCluster());
   /// For one that has come in a note, up to that time.
   bool AwaitsReplyInterest(const note::Request& request, uint64_t until) const;
-  /// Of a stream, or of one of its durable consumers.
-  void OnDeleted(const StreamKey& key, std::string_view consumer);
-  /// It has missed entries of the meta group, in which streams may have come and gone.
-  void OnStateCopied();
+  RecentChanges& changes() { return changes_; }
   /// This server leads by a transfer, which has settled all requests for the stream.
   void OnTransferred(const StreamKey& key) { LeaveTo(RequestLedger::kAnyLeader, key); }
   /// This server has learned of a stream, whose leader has had the recent requests for it.
-  void OnNewStream(const StreamKey& key);
+  void OnNewStream(const StreamKey& key, bool is_just_created);
 
  private:
   enum class Action : uint8_t { kPerform, kLeave, kWait, kRefuse };
@@ -144,7 +140,6 @@ class RequestRouter {
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
              const Incoming& message, uint64_t wait_ms = 0);
   bool IsOrphan(const RequestLedger::Watched& watched) const;
-  bool WasDeleted(const Account& account, std::string_view stream, std::string_view consumer) const;
   /// Whether it may be the late copy of a creation, from before a deletion or an update.
   bool MayBeOutdated(const Account& account, const Context& turn, const Incoming& message) const;
   void SendReceipt(const Account& account, Context& turn, const Incoming& message);
@@ -156,10 +151,8 @@ class RequestRouter {
   std::deque<Kept> kept_;
   size_t kept_bytes_ = 0;
   std::vector<SystemWait> system_waits_;
-  RecentKeys deleted_{kDeletedMs};
-  uint64_t may_lack_deletions_until_ = 0;
-  RecentKeys updated_{kDeletedMs};  // consumers, with a hash of the last request
-  std::deque<Kept> recent_;         // for the meta leader, and not performed here
+  RecentChanges changes_;
+  std::deque<Kept> recent_;  // for the meta leader, and not performed here
   size_t recent_bytes_ = 0;
   bool has_recent_streams_ = false;  // or a wave of creations would search itself
   MetaRequests::Term meta_term_;

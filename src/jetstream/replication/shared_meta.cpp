@@ -66,7 +66,8 @@ void SharedMeta::Follow(const MetaDelta& delta) {
   for (const auto& stream : delta.streams) {
     if (!cluster_.Owns(stream->key)) continue;
     if (!has_servers) cluster_.new_replicas().OnAssignment(*stream);
-    if (cluster_.state().Find(stream->key) == nullptr) cluster_.router().OnNewStream(stream->key);
+    if (cluster_.state().Find(stream->key) == nullptr)
+      cluster_.router().OnNewStream(stream->key, !has_servers);
   }
   for (const StreamKey& key : delta.removed_streams) {
     const auto stream = cluster_.state().Find(key);
@@ -83,7 +84,7 @@ void SharedMeta::Follow(const MetaDelta& delta) {
     cluster_.rejoin().Update();
   }
   for (const StreamKey& key : delta.removed_streams) {
-    cluster_.router().OnDeleted(key, {});
+    cluster_.router().changes().OnDeleted({key.account, key.name}, engine_.timers.now());
     cluster_.syncs().OnAssignmentChanged(key);
   }
   for (const auto& stream : delta.streams) cluster_.syncs().OnAssignmentChanged(stream->key);

@@ -62,6 +62,10 @@ void OwnStreams(World& world, Chance& chance, int64_t owner) {
     const std::string name = absl::StrCat("R", replicas, "_", number);
     NatsClient client(world, chance, absl::StrCat("owner", number));
     const World::Stream stream = {name, world.PickStorage(chance)};
+    // As an application that clears up after an earlier run.
+    if (world.IsCalmSince(began) && chance.OneIn(4) &&
+        !client.Request("$JS.API.STREAM.PURGE." + name, "", {kStreamNotFound}))
+      continue;
     CreateAndUse(world, client, stream, replicas);
     ++world.short_lived_streams;
     // A creation that has timed out may still be on its way.

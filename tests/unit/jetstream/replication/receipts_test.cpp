@@ -311,10 +311,41 @@ TEST(Receipts, AMemberThatThawsAndInheritsTheMetaGroupRepeatsNoDeletion) {
   EXPECT_EQ(world.Ask("$JS.API.STREAM.INFO.T").Number("messages"), 1);
 }
 
+TEST(Receipts, APurgeThatACreationHasOvertakenSparesTheNewStream) {
+  // Of the earlier S even the receipt is late. T has never existed.
+  for (const std::string name : {"S", "T"}) {
+    ReceiptWorld world(1);
+    EXPECT_TRUE(world.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+    const size_t meta = world.Leader(true);
+    const std::string subject = "$JS.API.STREAM.PURGE." + name;
+    const auto hear = [&](size_t server, uint64_t fence) {
+      Cluster& cluster = world.servers[server].cluster();
+      Account& account = *cluster.engine().find_account("$G");
+      const Incoming purge = {account.id(), subject, "_INBOX.late"};
+      if (Strand* const strand = cluster.router().Route(account, purge, {.fence = fence}))
+        strand->Post([&, purge](Strand& turn) { cluster.router().Perform(account, turn, purge); });
+      world.Pass(1000);
+    };
+    if (name == "T") hear(meta, UINT64_MAX);
+    // Placement fills the servers in turn, so the next stream is not on the meta leader.
+    for (std::string filler = "F";
+         filler == "F" || world.LeaderOf(filler) != &world.servers[meta];) {
+      filler += "F";
+      ASSERT_TRUE(world.Ask("$JS.API.STREAM.CREATE." + filler, R"({"name":")" + filler + "\"}")
+                      .Has("created"));
+    }
+    world.Ask("$JS.API.STREAM.CREATE." + name, R"({"name":")" + name + "\"}");
+    ASSERT_NE(world.LeaderOf(name), &world.servers[meta]);
+    ASSERT_EQ(world.Ask(name, "x").Number("seq"), 1);
+    for (const size_t other : {(meta + 1) % 3, (meta + 2) % 3}) hear(other, 0);
+    EXPECT_EQ(world.Ask("$JS.API.STREAM.INFO." + name).Number("messages"), 1) << name;
+  }
+}
+
 TEST(Receipts, ALateCopyOfACreationIsRefusedAfterACopyOfTheState) {
   ReceiptWorld world(2);
   RequestRouter& router = world.servers[world.Leader(true)].cluster().router();
-  router.OnStateCopied();
+  router.changes().OnStateCopied(world.now());
   router.OnRequest(
       {.account = "$G", .subject = "$JS.API.STREAM.CREATE.T", .body = R"({"name":"T"})"});
   world.Pass(2000);
