@@ -42,7 +42,7 @@ void Leadership::TryToBegin() {
   if (!replica_.group().is_leader() || replica_.group().applied().term != replica_.group().term() ||
       replica_.group().applied().index != replica_.group().last_index())
     return;
-  if (is_deleted_ || replica_.succession.AwaitsTransfer()) return;
+  if (IsDeleted() || replica_.succession.AwaitsTransfer()) return;
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
@@ -57,6 +57,7 @@ void Leadership::TryToBegin() {
   replica_.store().CountUsage(false);
   replica_.relay.OnLeading();
   leading_term_ = term;
+  is_deleted_ = false;
   is_newly_elected_ = replica_.has_other_voters();
   leads_since_ns_ = strand_.ReadClock();
   config_version_ = head.config_version;
@@ -165,7 +166,7 @@ void Leadership::Await(absl::FunctionRef<bool()> is_done) {
     replica_.ApplyCommitted();
     if (!Propose(true)) return Resign();
     if (is_done()) return;
-    if (is_deleted_ && replica_.has_other_voters()) return Resign();
+    if (IsDeleted() && replica_.has_other_voters()) return Resign();
     // The majority may need a member that waits for a copy, which takes a clean log.
     if (replica_.sender.has_requests() && replica_.now() >= began + kRetryMs) return Resign();
     if (!replica_.group().has_next()) replica_.Wait();
@@ -211,6 +212,10 @@ void Leadership::OnDeletionCommitted() {
   replica_.Poke();
 }
 
+bool Leadership::IsDeleted() const {
+  return is_deleted_ && cluster_.state().Find(replica_.key()) == nullptr;
+}
+
 void Leadership::TellDeletion() {
   cluster_.receipts().Close(strand_, replica_.group().id());
   strand_.stream->OnDeleted();
@@ -218,7 +223,8 @@ void Leadership::TellDeletion() {
 }
 
 void Leadership::Resign() {
-  if (is_deleted_) {
+  // Otherwise its successor tells.
+  if (IsDeleted() && replica_.group().is_leader()) {
     strand_.outbox.Bypass([this] { TellDeletion(); });
   } else {
     cluster_.receipts().Discard(strand_);

@@ -64,6 +64,8 @@ class Leadership : private ReplicaPart {
  private:
   /// Whether the stream has gone on without this store, or may have.
   bool MayBeSuperseded();
+  /// False again if a restore or a rescue brings the stream back.
+  bool IsDeleted() const;
   void AcceptLoss();
   void RestoreDurables();
   /// False: it must resign.

@@ -194,7 +194,7 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
   const bool is_recent =
       is_for_meta && !leads_meta && (expects_receipt || !IsSettledByReceipt(account, target));
   if (is_recent) Remember(account, message);
-  if (is_old && !target.repeats) {
+  if (is_old && !target.repeats && (expects_receipt || !predates_stream)) {
     // The next leader must not take it for a request that nobody has performed.
     if (leads_meta) meta_requests.Add(RequestKey(account, message), cluster_.engine().timers.now());
     Watch(account, target, 0, message);
