@@ -17,9 +17,14 @@ namespace martlet::jetstream {
 inline constexpr std::string_view kGatherStrand = " gather";
 inline constexpr uint32_t kAllShards = UINT32_MAX;
 
+/// In an upgrade each shard closes as soon as all have been idle, and answers nothing afterwards.
+inline bool OthersMayBeClosed(const EngineContext& engine) {
+  return engine.directory.agreement().all_idle();
+}
+
 /// Returns `answer(engine)` of each shard in the mask, by shard; nothing for one that takes over
-/// three seconds. Other shards call a copy of it in a turn of `strand`, perhaps after this has
-/// returned. It suspends the calling turn, unless only the own shard is asked.
+/// three seconds or may be closed. Other shards call a copy of it in a turn of `strand`, perhaps
+/// after this has returned. It suspends the calling turn, unless only the own shard is asked.
 template <class Answer>
 auto Gather(EngineContext& engine, const Answer& answer, std::string_view strand = kGatherStrand,
             uint32_t shards = kAllShards) {
@@ -45,7 +50,8 @@ auto Gather(EngineContext& engine, const Answer& answer, std::string_view strand
     engine.Post(shard, [=](EngineContext& other) { other.strands->Of({}, strand).Post(reply); });
   }
   if ((shards >> engine.shard & 1U) != 0) replies->by_shard[engine.shard] = answer(engine);
-  if (replies->awaited > 0) engine.Await(kTimeoutMs, [&] { return replies->awaited == 0; });
+  if (replies->awaited > 0)
+    engine.Await(kTimeoutMs, [&] { return replies->awaited == 0 || OthersMayBeClosed(engine); });
   return std::exchange(replies->by_shard, decltype(replies->by_shard)(engine.directory.shards()));
 }
 

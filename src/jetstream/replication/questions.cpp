@@ -8,6 +8,7 @@
 #include "jetstream/account.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/api/survey.h"
+#include "jetstream/gather.h"
 #include "jetstream/overview/stream_diagnoses.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -133,7 +134,9 @@ void Questions::OnQuestion(ServerId from, note::Question question) {
   cluster_.engine()
       .strands->Of({}, kSurveyStrand)
       .Post([this, from, question = std::move(question)](Strand& turn) {
-        cluster_.notes().Send(from, note::Answer{question.token, Answer(turn, question)});
+        note::Answer answer = {question.token, Answer(turn, question)};
+        // It would lack their streams. The other server asks again after the upgrade.
+        if (!OthersMayBeClosed(turn.engine)) cluster_.notes().Send(from, std::move(answer));
         --queued_;
       });
 }

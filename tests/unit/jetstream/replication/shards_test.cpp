@@ -57,6 +57,18 @@ class Shards : public Scenario, public testing::WithParamInterface<ShardCounts> 
 INSTANTIATE_TEST_SUITE_P(Shards, Shards,
                          testing::Values(ShardCounts{3, 3, 3}, ShardCounts{3, 1, 2}));
 
+TEST_P(Shards, AnUpgradeDoesNotWaitForTheAnswerOfAShardThatHasClosed) {
+  Server& server = *std::ranges::max_element(world_.servers, {}, &Server::shard_count);
+  ASSERT_GT(server.shard_count, 1U);
+  world_.Pass(1000);
+  for (auto& shard : server.shards()) shard.cluster().engine().directory.agreement().NoteIdle();
+  server.shards().back().engine->Close();
+  note::Question question = {.account = "$G"};
+  for (int i = 0; i < kStreams; ++i) question.names.push_back(Name(i));
+  server.cluster().questions().OnQuestion(server.id, question);
+  EXPECT_TRUE(world_.Await([&] { return server.engine().handover().is_idle(); }, 500));
+}
+
 TEST_P(Shards, EachRunsItsShareAndEachRequestIsAnsweredOnce) {
   for (ClusterWorld::Shard& shard : world_.servers[0].shards()) {
     EXPECT_FALSE(shard.cluster().replicas().all().empty());
