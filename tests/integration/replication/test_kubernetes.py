@@ -27,6 +27,7 @@ def test_five_pods_become_three_and_five_again(new_cluster):
         sent[name] = app.fill(name, 3)
     backup, chunks = back_up(app, "S")
     app.put("S.later")
+    cluster.check_copies("THREE", sent["THREE"])  # a member without messages would set nothing aside
     cluster.lead_on("THREE", keeper)
     for member in leavers:
         member.kill()
