@@ -156,6 +156,7 @@ class Fault {
 
   void FullDisk() {
     Begin("full disk");
+    node_.host.disk.free_pages = 0;
     SetMeanwhile(node_.host.disk.is_full, true);
   }
 

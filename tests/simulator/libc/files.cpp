@@ -24,7 +24,7 @@ FileSystem::Place PlaceAt(int fd, std::string_view path) {
 int CheckNew(const FileSystem::Place& place) {
   if (place.inode != nullptr) return -EEXIST;
   if (place.directory == nullptr) return -ENOENT;
-  return Disk().is_full ? -ENOSPC : 0;
+  return Disk().TakePages(1) ? 0 : -ENOSPC;
 }
 
 int OpenAt(int fd, const char* path, int flags) {
@@ -51,7 +51,7 @@ int StatAt(int fd, const char* path, struct stat* status) {
 
 int Space(struct statvfs* space) {
   constexpr fsblkcnt_t kBlocks = 1 << 24;
-  const fsblkcnt_t free = Disk().is_full ? 0 : kBlocks / 2;
+  const fsblkcnt_t free = Disk().is_full ? Disk().free_pages : kBlocks / 2;
   *space = {
       .f_bsize = 4096, .f_frsize = 4096, .f_blocks = kBlocks, .f_bfree = free, .f_bavail = free};
   return 0;

@@ -100,6 +100,8 @@ void FileSystem::SetNames(const std::vector<std::pair<Place, Inode*>>& names) {
   std::vector<Place>& before = uncommitted_.emplace_back();
   for (const auto& [place, inode] : names) {
     before.push_back(place);
+    if (is_full && inode == nullptr && place.name == "start-reserve")
+      free_pages += static_cast<uint32_t>(place.inode->size / kPageBytes);
     SetName(place, inode);
   }
 }
@@ -113,6 +115,13 @@ void FileSystem::Install(std::string_view path, std::string_view text) {
 
 void FileSystem::AwaitDisk() const {
   while (Now() < hangs_until) Sleep(hangs_until - Now());
+}
+
+bool FileSystem::TakePages(uint64_t pages) {
+  if (!is_full) return true;
+  if (pages > free_pages) return false;
+  free_pages -= static_cast<uint32_t>(pages);
+  return true;
 }
 
 void FileSystem::Sync(Inode& inode) {
@@ -164,8 +173,9 @@ int64_t DiskFile::ReadAt(uint64_t offset, std::span<char> into) {
 
 int64_t DiskFile::WriteAt(uint64_t offset, std::string_view bytes) {
   disk_.AwaitDisk();
-  if (disk_.is_full) {
-    const uint64_t allocated = (inode_.size + kPageBytes - 1) / kPageBytes * kPageBytes;
+  const uint64_t allocated = (inode_.size + kPageBytes - 1) / kPageBytes * kPageBytes;
+  const uint64_t end = offset + bytes.size();
+  if (end > allocated && !disk_.TakePages((end - allocated + kPageBytes - 1) / kPageBytes)) {
     if (offset >= allocated) return -ENOSPC;
     bytes = bytes.substr(0, allocated - offset);
   }

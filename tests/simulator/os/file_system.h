@@ -51,10 +51,14 @@ class FileSystem {
   void CutPower();
   /// Before each change: waits while the disk hangs.
   void AwaitDisk() const;
+  /// False: there is no room for them.
+  bool TakePages(uint64_t pages);
 
   Time sync_time = 200 * kMicrosecond;
   Time hangs_until = 0;
   bool is_full = false;
+  /// While it is full. Another program takes all that is freed, but not the reserve of a start.
+  uint32_t free_pages = 0;
   bool ignores_syncs = false;
 
  private:
