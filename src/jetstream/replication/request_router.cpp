@@ -311,9 +311,6 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     return is_for_stream && IsForMeta(account, target) ? KeepForMeta(account, target, message)
                                                        : Keep(account, message);
   }
-  const auto is_deleted = [&] {
-    return target.scope == Scope::kStream && changes_.WasDeleted({account.name(), target.name});
-  };
   if (!is_for_stream) {
     MetaRequests& meta_requests = context.engine.directory.meta_requests();
     const bool is_confirmed = !meta_requests.is_closed() && cluster_.shared_meta().Confirm();
@@ -322,7 +319,9 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     if (!is_confirmed ||
         !meta_requests.Add(RequestKey(account, message), context.engine.timers.now())) {
       // A successor that had not heard of a deletion has left it to the stream's leader.
-      return IsSettledByReceipt(account, target) || is_deleted()
+      const bool is_deleted =
+          target.scope == Scope::kStream && changes_.WasDeleted({account.name(), target.name});
+      return IsSettledByReceipt(account, target) || is_deleted
                  ? KeepForMeta(account, target, message)
                  : Remember(account, message);
     }
@@ -343,7 +342,7 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     // A deletion can overtake both a request and its receipt.
     if (!IsAnswered(account, message))
       cluster_.receipts().AwaitLast({account.name(), std::string(target.name)});
-    if (is_deleted() && IsAnswered(account, message)) return;
+    if (IsAnswered(account, message)) return;  // also if another copy has passed this one
     PerformRequest(account, context, message, StreamNotFound());
   } else {
     return target.repeats ? KeepForMeta(account, target, message)

@@ -7,6 +7,7 @@
 #include "cluster_world.h"
 #include "jetstream/replication/fetch_ledger.h"
 #include "jetstream/replication/request_ledger.h"
+#include "jetstream/strands.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -266,6 +267,20 @@ TEST(Receipts, AMetaLeaderLeavesOnlyWhenAnUpdateBeforeADeletionHasItsAnswer) {
     world.Pass(5000);
     EXPECT_TRUE(codes == Codes{0} || codes == Codes{10059}) << ms << testing::PrintToString(codes);
   }
+}
+
+TEST(Receipts, ARequestThatWaitsInABusyStrandGetsOneAnswer) {
+  ReceiptWorld world(1);
+  const size_t meta = world.Leader(true);
+  world.servers[meta].cluster().engine().strands->Of("$G", kAccountStrand).Post([](Strand& turn) {
+    turn.engine.Await(600, [] { return false; });
+  });
+  world.Pass(20);
+  const Codes& codes = world.Send(meta, "STREAM.INFO.T");
+  world.Pass(300);
+  ASSERT_EQ(codes, Codes{});
+  world.Pass(3000);
+  EXPECT_EQ(codes, Codes{10059});
 }
 
 TEST(Receipts, ANewMetaLeaderTakesOverNoRequestFromBeforeItsStart) {
