@@ -84,9 +84,11 @@ cluster {{
 }}
 """)
 
-    def set_routes(self, name, to):
-        """The file edited, then `-sl reload=<pid>`, as the note has it."""
+    def set_routes(self, name, to, by_signal=False):
+        """The file edited, then `-sl reload=<pid>`, as the note has it, or the signal that this sends."""
         self.write(name, to)
+        if by_signal:
+            return self.nodes[name].signal(signal.SIGHUP)
         with Program([*self.command, "-sl", f"reload={self.nodes[name].pid}"]) as command:
             expect(command.process.wait(PATIENCE_SECONDS) == 0, f"-sl reload: {command.stderr()}")
 
@@ -216,7 +218,8 @@ class Turns:
 class Switches(Turns):
     """The routes are taken out of one dummy, and when it is alone put into the other."""
 
-    def __init__(self, command, times, **how):
+    def __init__(self, command, times, by_signal=False, **how):
+        self.by_signal = by_signal
         self.times = []  # (from, until)
         with StallWatch() as self.watch:
             # A route that comes back by itself does so within 100 ms.
@@ -225,9 +228,9 @@ class Switches(Turns):
     def change(self, turn, old, new):
         self.publishers.turn = turn
         begin = time.monotonic()
-        self.place.set_routes(old, ())
+        self.place.set_routes(old, (), self.by_signal)
         wait_for(lambda: not self.place.nodes[old].registered(), f"{old} alone")
-        self.place.set_routes(new, SERVERS)
+        self.place.set_routes(new, SERVERS, self.by_signal)
         self.times.append((begin, self.hear(turn)))
 
     def figures(self):

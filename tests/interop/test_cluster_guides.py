@@ -324,7 +324,8 @@ def test_a_publishers_server_fails_by_itself(server_command, full):
 @pytest.mark.timing
 @pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
 def test_publishers_take_turns_within_100_ms(server_command, full, hidden):
-    switches = Switches(server_command, 1000 if full else 20, hidden=hidden)
+    # With `-sl` most of the time is the start of two programs, which Popen.wait() rounds up to 31 or 63 ms each.
+    switches = Switches(server_command, 1000 if full else 20, by_signal=True, hidden=hidden)
     median, slow, figures = switches.figures()
     print(figures)
     expect_delivery(not switches.doubles, figures)
