@@ -5,6 +5,7 @@
 
 #include "jetstream/context.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
 
@@ -83,7 +84,12 @@ void Receipts::Flush() {
   }
 }
 
-void Receipts::Track(Context& turn, note::Request request, uint64_t key) {
+void Receipts::Track(Context& turn, note::Request request, uint64_t key, size_t jobs_before) {
+  // A job answers by itself if its stream is deleted.
+  if (turn.stream != nullptr && turn.stream->jobs().size() > jobs_before) {
+    return turn.stream->jobs().Then(
+        [this, &turn, request = std::move(request), key] { Track(turn, request, key, SIZE_MAX); });
+  }
   const auto tracked = std::make_shared<const Tracked>(Tracked{&turn, std::move(request), key});
   tracked_.push_back(tracked);
   turn.outbox.Defer([tracked] {});

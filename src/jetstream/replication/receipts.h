@@ -44,7 +44,8 @@ class Receipts {
   // The leader of a deleted stream ends with a receipt for the id of its group.
 
   /// The answer to this request waits in the outbox of `turn`, which a deletion discards.
-  void Track(Context& turn, note::Request request, uint64_t key);
+  /// `jobs_before`: how many the stream had before the request.
+  void Track(Context& turn, note::Request request, uint64_t key, size_t jobs_before);
   /// Discards that outbox. Those requests count as unanswered again.
   void Discard(Context& turn);
   /// Discards it, says "not found" to those requests, and sends the last receipt.

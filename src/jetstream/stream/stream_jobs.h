@@ -37,6 +37,7 @@ class StreamJobs {
   StreamJobs& operator=(const StreamJobs&) = delete;
 
   bool empty() const { return jobs_.empty(); }
+  size_t size() const { return jobs_.size(); }
   void Start(std::unique_ptr<StreamJob> job);
   void Continue(const Slice& slice);
   /// Calls `done` when the present jobs have ended or are cancelled; at once if there is none.

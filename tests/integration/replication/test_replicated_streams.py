@@ -206,3 +206,20 @@ def test_republished_messages_come_once(three):
         assert [listener.next(sid).body for _ in part] == list(part.values())
         sent |= part
     three.check_copies("S", sent)
+
+
+def test_a_long_purge_beside_a_deletion_gets_one_answer(three):
+    app = three.client(three.meta_leader())
+    purges = []
+    for _ in range(6):
+        app.add_stream("S")
+        three.lead_on("S", three.meta_leader())
+        app.put("S.kept", 1)
+        app.connection.send(b"PUB S.a 0\r\n\r\n" * 30_000)
+        app.put("S.kept", 2)
+        deletion = app.send("$JS.API.STREAM.DELETE.S")
+        purges.append(app.send("$JS.API.STREAM.PURGE.S", {"filter": "S.a"}))
+        assert app.next(deletion).json()["success"]
+        assert error_code(app.next(purges[-1]).json()) in (None, 10059)
+    app.add_stream("S")
+    assert not [answer for purge in purges for answer in app.queues[purge]]
