@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -152,6 +153,12 @@ class Host {
   /// Whether all those messages have arrived, and their senders know the subscriptions before that
   /// call. Engine::OnFencePassed() tells of a change.
   virtual bool HasPassed(uint64_t /*fence*/) { return true; }
+  /// Sends a PING on each of this server's gateways and leaf links that leads to a subscriber of
+  /// one of the subjects. The result expires with the last PONG; see Engine::OnFencePassed().
+  virtual std::weak_ptr<void> FenceLinks(AccountId /*account*/,
+                                         const std::vector<std::string_view>& /*subjects*/) {
+    return {};
+  }
   /// Whether a call of the disk has had no answer for long.
   virtual bool IsDiskHung() { return false; }
   /// To the Engine::OnFrame() of the server with that store. False: it is dropped, because there is

@@ -376,7 +376,8 @@ bool Consumer::Send(const NextDelivery& next) {
   if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
     if (request == nullptr) return false;
-    if (context_.served_reply != request->reply) context_.served_reply = request->reply;
+    if (context_.served_reply != request->reply)
+      last_reply_ = context_.served_reply = request->reply;
     subject = context_.served_reply;  // Serve() may end the request
     if (config_.priority_policy == PriorityPolicy::kPinnedClient) {
       if (headers.empty()) headers = message.headers;

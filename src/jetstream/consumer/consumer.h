@@ -109,6 +109,10 @@ class Consumer {
   /// The subjects on which it takes requests, or acknowledgements.
   std::vector<std::string> RequestSubjects() const;
   std::vector<std::string> AckSubjects() const;
+  /// Where its latest deliveries have gone; may be empty.
+  std::string_view last_destination() const {
+    return config_.is_push() ? config_.deliver_subject : last_reply_;
+  }
   /// Its stream's leader resigns. Clients whose requests the next one lacks are told to ask again.
   void Resign();
   /// See PullDelivery::OnOverheard().
@@ -205,6 +209,7 @@ class Consumer {
   std::unique_ptr<QueueFeatures> queue_;
 
   DeliveryPace pace_;
+  std::string last_reply_;  // of the last pull request that got a message
   WorkList<Consumer>::Entry idle_{*this};
   WorkList<Consumer>::Entry unchecked_{*this};
   WorkList<Consumer>::Entry purged_{*this};

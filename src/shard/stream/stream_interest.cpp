@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cstring>
+#include <set>
 
 #include "base/hash.h"
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
+#include "subject/reserved.h"
 
 namespace martlet::shard {
 namespace {
@@ -153,6 +155,20 @@ uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view sub
       return base::HashBytes(delivery::PeerOf(*filter).origin, account) | 1U;
   }
   return 0;
+}
+
+std::vector<subject::RouteKey> StreamInterest::OwnLinksTo(
+    subject::AccountId account, const std::vector<std::string_view>& subjects) {
+  std::set<subject::RouteKey> links;
+  for (const std::string_view destination : subjects) {
+    const std::string_view subject = subject::WithoutGatewayPrefix(destination);
+    for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {
+      const delivery::LeafPeer& peer = delivery::PeerOf(*filter);
+      if ((peer.link != 0 || peer.gateway != nullptr) && MaySendTo(*filter, subject))
+        links.insert(peer.link_key != 0 ? peer.link_key : filter->route());
+    }
+  }
+  return {links.begin(), links.end()};
 }
 
 }  // namespace martlet::shard

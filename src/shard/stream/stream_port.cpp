@@ -383,6 +383,20 @@ void StreamPort::Work() {
           shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
     }
   }
+  link_fences_.Flush([this](subject::RouteKey link, uint64_t number) {
+    context_.outbox.SendPlain(
+        subject::ShardOf(link),
+        delivery::RouteFenceRecord{.step = delivery::RouteFenceRecord::Step::kAskLink,
+                                   .shard = context_.shard,
+                                   .fence = number,
+                                   .route = link});
+  });
+}
+
+std::weak_ptr<void> StreamPort::FenceLinks(subject::AccountId account,
+                                           const std::vector<std::string_view>& subjects) {
+  Service::WantWork();
+  return link_fences_.Add(interest_.OwnLinksTo(account, subjects));
 }
 
 // Thousands of elections may end in one turn.
@@ -402,6 +416,11 @@ void StreamPort::OnFence(const delivery::RouteFenceRecord& record) {
     context_.outbox.SendPlain(
         record.shard, delivery::RouteFenceRecord{
                           .step = Step::kPassed, .shard = context_.shard, .fence = record.fence});
+    return;
+  }
+  if (record.step == Step::kLinkPassed) {
+    link_fences_.OnPong(record.fence);
+    if (engine_ != nullptr) engine_->OnFencePassed();
     return;
   }
   fences_.OnRecord(record);
