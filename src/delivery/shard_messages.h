@@ -170,11 +170,11 @@ struct HoldRecord {
 /// answers travel in one ring with those messages.
 struct RouteFenceRecord {
   enum class Step : uint8_t {
-    kAsk,         // send a PING on each route
-    kAwaited,     // ... done for this one
-    kPassed,      // its PONG has come, or it has closed; for route 0: all are kAwaited
-    kAskLink,     // send a PING on the gateway or leaf link whose RouteKey is `route`
-    kLinkPassed,  // its PONG has come, or it has closed
+    kAsk,            // send a PING on each route
+    kAwaited,        // ... done for this one
+    kPassed,         // its PONG has come, or it has closed; for route 0: all are kAwaited
+    kAskGateway,     // send a PING on the gateway whose RouteKey is `route`
+    kGatewayPassed,  // its PONG has come, or it has closed
   };
 
   RecordKind kind = RecordKind::kRouteFence;

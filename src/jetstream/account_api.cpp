@@ -10,7 +10,8 @@ void HandleRequest(Account& account, const Incoming& message) {
   const EngineContext& engine = account.engine();
   Context& context = Strands::Current();
   if (engine.cluster != nullptr) return engine.cluster->router().Perform(account, context, message);
-  account.enabled() ? PerformRequest(account, context, message) : RefuseRequest(context, message);
+  if (!account.enabled()) return RefuseRequest(context, message);
+  PerformRequest(account, context, message);
 }
 
 void AccountApi::Add(const char* subjects, Inlets& inlets) {

@@ -153,10 +153,10 @@ class Host {
   /// Whether all those messages have arrived, and their senders know the subscriptions before that
   /// call. Engine::OnFencePassed() tells of a change.
   virtual bool HasPassed(uint64_t /*fence*/) { return true; }
-  /// Sends a PING on each of this server's gateways and leaf links that leads to a subscriber of
+  /// Sends a PING on each of this server's gateways that leads to a subscriber of
   /// one of the subjects. The result expires with the last PONG; see Engine::OnFencePassed().
-  virtual std::weak_ptr<void> FenceLinks(AccountId /*account*/,
-                                         const std::vector<std::string_view>& /*subjects*/) {
+  virtual std::weak_ptr<void> FenceGateways(AccountId /*account*/,
+                                            const std::vector<std::string_view>& /*subjects*/) {
     return {};
   }
   /// Whether a call of the disk has had no answer for long.

@@ -224,14 +224,19 @@ bool IsForServer(std::string_view subject) {
   });
 }
 
-void PerformRequest(Account& account, Context& context, const Incoming& message,
+bool PerformRequest(Account& account, Context& context, const Incoming& message,
                     const ApiError& refusal) {
   const std::string_view subject = OperationIn(message.subject);
   const Endpoint* const endpoint = FindEndpoint(subject);
-  if (endpoint == nullptr) return;  // as there, nobody answers
-  if (account.IsRefused()) return RefuseRequest(context, message);
+  if (endpoint == nullptr) return false;  // as there, nobody answers
+  if (account.IsRefused()) {
+    RefuseRequest(context, message);
+    return false;
+  }
   context.ReadClock();
   if (context.stream != nullptr) context.stream->expiry().RemoveDue();
+  const auto jobs = [&] { return context.stream != nullptr ? context.stream->jobs().size() : 0; };
+  const size_t jobs_before = jobs();
   ApiAnswer answer(endpoint->type);
   const ApiRequest request{account,
                            context,
@@ -250,6 +255,7 @@ void PerformRequest(Account& account, Context& context, const Incoming& message,
     endpoint->perform(request, answer);
   }
   if (!answer.deferred()) SendAnswer(account, context, message, answer);
+  return answer.deferred() && jobs() > jobs_before;
 }
 
 void RefuseRequest(Context& context, const Incoming& message) {

@@ -129,8 +129,8 @@ RequestTarget TargetOf(const Incoming& message);
 bool IsForServer(std::string_view subject);
 
 /// Performs a request and answers it. Source: docs/internals/spec/jetstream-api.md section 1.
-/// With a `refusal` it only answers that.
-void PerformRequest(Account& account, Context& context, const Incoming& message,
+/// With a `refusal` it only answers that. Returns whether a job of the stream will answer.
+bool PerformRequest(Account& account, Context& context, const Incoming& message,
                     const ApiError& refusal = {});
 /// Also counts the request and publishes its advisory.
 void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer);

@@ -279,25 +279,26 @@ void RefusePerformed(Cluster& cluster, Context& context, const std::string& erro
 }
 
 void AnswerWithoutLeader(Account& account, Context& context, const Incoming& message) {
+  const auto refuse = [&](const ApiError& error) {
+    PerformRequest(account, context, message, error);
+  };
   Cluster& cluster = *context.engine.cluster;
   const RequestTarget target = TargetOf(message);
   const StreamKey key = {account.name(), std::string(target.name)};
   const auto stream = target.scope == Scope::kStream ? cluster.state().Find(key) : nullptr;
   if (stream != nullptr && cluster.shared_meta().view().leads) {
     // Many clients create a stream only after exactly this answer.
-    if (IsStreamLost(cluster, *stream))
-      return PerformRequest(account, context, message, StreamNotFound());
-    if (const ApiError offline = CheckAnyOnline(cluster, *stream))
-      return PerformRequest(account, context, message, offline);
+    if (IsStreamLost(cluster, *stream)) return refuse(StreamNotFound());
+    if (const ApiError offline = CheckAnyOnline(cluster, *stream)) return refuse(offline);
   }
   const Replica* const replica = cluster.replicas().Find(key);
   if (target.type == "stream_create" && account.enabled())
-    return PerformRequest(account, context, message, RefuseCreation(cluster, key, message.body));
+    return refuse(RefuseCreation(cluster, key, message.body));
   const bool lists = target.type == "consumer_list" || target.type == "consumer_names";
   // One that is not current would list too few.
   if (replica == nullptr || !account.enabled() ||
       (lists ? !replica->Unfitness().empty() : target.type != "stream_info")) {
-    return PerformRequest(account, context, message, NoCluster());
+    return refuse(NoCluster());
   }
   ApiAnswer answer(target.type);
   if (lists) {

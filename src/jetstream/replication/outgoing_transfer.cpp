@@ -20,8 +20,8 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr uint64_t kSubscribeTimeoutMs = 5000;
-// Of the whole pause, if a consumer is behind a slow gateway or leaf link.
-constexpr uint64_t kLinksTimeoutMs = 500;
+// Of the whole pause, if a consumer is behind a slow gateway.
+constexpr uint64_t kGatewaysTimeoutMs = 500;
 // Raft gives up after one election timeout. These grow with its ticks.
 constexpr uint64_t kStateTimeoutTicks = 10;
 constexpr uint64_t kElectionTimeoutTicks = 20;
@@ -41,8 +41,8 @@ struct OutgoingTransfer::State {
   uint64_t rounds = 0;
   absl::flat_hash_set<std::string> told = {};  // subjects
   std::optional<TransferFence> fence = {};
-  std::optional<std::weak_ptr<void>> link_fence = {};
-  uint64_t links_deadline = 0;
+  std::optional<std::weak_ptr<void>> gateway_fence = {};
+  uint64_t gateways_deadline = 0;
   uint64_t input_rounds = 0;  // when the fence had passed
   bool defers_requests = false;
   std::vector<uint64_t> handled = {};
@@ -217,27 +217,27 @@ void OutgoingTransfer::Freeze() {
   Enter(Phase::kSendingState, kStateTimeoutTicks * cluster_.TickMs());
   // The successor's deliveries take other routes, and must not overtake the last ones from here.
   state_->fence.emplace(cluster_, TransferFence::Kind::kInPause);
-  state_->links_deadline = replica_.now() + kLinksTimeoutMs;
+  state_->gateways_deadline = replica_.now() + kGatewaysTimeoutMs;
   Elect();
 }
 
-bool OutgoingTransfer::HavePassedLinks() {
-  if (!state_->link_fence) {
+bool OutgoingTransfer::HavePassedGateways() {
+  if (!state_->gateway_fence) {
     std::vector<std::string_view> subjects;
     for (const auto& [name, consumer] : strand_.stream->consumers()) {
       if (!consumer->last_destination().empty()) subjects.push_back(consumer->last_destination());
     }
-    state_->link_fence = strand_.host.FenceLinks(strand_.stream->account_id(), subjects);
+    state_->gateway_fence = strand_.host.FenceGateways(strand_.stream->account_id(), subjects);
   }
-  if (state_->link_fence->expired() || replica_.now() >= state_->links_deadline) return true;
-  state_->timer.WakeBy(state_->links_deadline);
+  if (state_->gateway_fence->expired() || replica_.now() >= state_->gateways_deadline) return true;
+  state_->timer.WakeBy(state_->gateways_deadline);
   return false;
 }
 
 void OutgoingTransfer::Elect() {
   const bool is_delivered = state_->fence->HasPassed(state_->timer);
   if (!state_->is_confirmed) return Repeat();
-  if (!is_delivered || !HavePassedLinks()) return;
+  if (!is_delivered || !HavePassedGateways()) return;
   if (!replica_.group().HandOver(state_->successor)) return Cancel("does not vote");
   Enter(Phase::kElecting, kElectionTimeoutTicks * cluster_.TickMs());
 }

@@ -68,8 +68,8 @@ class OutgoingTransfer : private ReplicaPart {
   void OnTimeout();
   void Repeat();
   void Freeze();
-  /// Whether the last deliveries have crossed this server's gateways and leaf links.
-  bool HavePassedLinks();
+  /// Whether the last deliveries have crossed this server's gateways.
+  bool HavePassedGateways();
   /// Once the state and the last answers have arrived.
   void Elect();
   /// `why` is for the log; null: it is no failure.

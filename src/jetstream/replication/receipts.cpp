@@ -84,11 +84,10 @@ void Receipts::Flush() {
   }
 }
 
-void Receipts::Track(Context& turn, note::Request request, uint64_t key, size_t jobs_before) {
-  // A job answers by itself if its stream is deleted.
-  if (turn.stream != nullptr && turn.stream->jobs().size() > jobs_before) {
+void Receipts::Track(Context& turn, note::Request request, uint64_t key, bool has_job) {
+  if (has_job) {
     return turn.stream->jobs().Then(
-        [this, &turn, request = std::move(request), key] { Track(turn, request, key, SIZE_MAX); });
+        [this, &turn, request = std::move(request), key] { Track(turn, request, key, false); });
   }
   const auto tracked = std::make_shared<const Tracked>(Tracked{&turn, std::move(request), key});
   tracked_.push_back(tracked);

@@ -44,8 +44,8 @@ class Receipts {
   // The leader of a deleted stream ends with a receipt for the id of its group.
 
   /// The answer to this request waits in the outbox of `turn`, which a deletion discards.
-  /// `jobs_before`: how many the stream had before the request.
-  void Track(Context& turn, note::Request request, uint64_t key, size_t jobs_before);
+  /// With `has_job` that begins when the job has ended; a cancelled job answers by itself.
+  void Track(Context& turn, note::Request request, uint64_t key, bool has_job);
   /// Discards that outbox. Those requests count as unanswered again.
   void Discard(Context& turn);
   /// Discards it, says "not found" to those requests, and sends the last receipt.

@@ -332,14 +332,13 @@ void RequestRouter::Perform(Account& account, Context& context, const Incoming& 
     if (target.type == "consumer_create" && HasNamedConsumer(context, target))
       changes_.OnUpdated({account.name(), target.name, target.consumer}, message.body,
                          context.engine.timers.now());
-    const size_t jobs = context.stream != nullptr ? context.stream->jobs().size() : 0;
-    PerformRequest(account, context, message);
+    const bool has_job = PerformRequest(account, context, message);
     const bool is_postponed =
         !kept_.empty() && kept_.back().is_own && kept_.back().request.reply == message.reply;
     if (is_postponed) return;
     if (is_for_stream && !message.reply.empty())
       cluster_.receipts().Track(context, CopyOf(account, message), RequestKey(account, message),
-                                jobs);
+                                has_job);
   } else if (cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr) {
     // A deletion can overtake both a request and its receipt.
     if (!IsAnswered(account, message))

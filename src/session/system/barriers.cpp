@@ -105,7 +105,7 @@ void Barriers::OnRecord(const BarrierRecord& record) {
 }
 
 void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
-  if (record.step == delivery::RouteFenceRecord::Step::kAskLink) return FenceLink(record);
+  if (record.step == delivery::RouteFenceRecord::Step::kAskGateway) return FenceGateway(record);
   const auto await = [&](uint64_t connection) {
     delivery::RouteFenceRecord& asked = fences_[++last_id_] = record;
     asked.route = connection;
@@ -122,17 +122,12 @@ void Barriers::OnRecord(const delivery::RouteFenceRecord& record) {
   AnswerFence(record, delivery::RouteFenceRecord::Step::kPassed);
 }
 
-void Barriers::FenceLink(const delivery::RouteFenceRecord& record) {
+void Barriers::FenceGateway(const delivery::RouteFenceRecord& record) {
   const uint64_t id = ++last_id_;
   fences_[id] = record;
-  const auto key = static_cast<subject::RouteKey>(record.route);
-  if (const auto gateway = context_.gateways.find(key); gateway != context_.gateways.end()) {
-    if (!gateway->second->closing()) return AsGateway(*gateway->second).AskPong(id);
-  } else if (const auto leaf = context_.leaves.find(key); leaf != context_.leaves.end()) {
-    auto& link = static_cast<ClientSession&>(leaf->second.output->connection());
-    if (!link.closing()) return link.leaf()->AskPong(id);
-  }
-  OnPong(id, false);
+  const auto found = context_.gateways.find(static_cast<subject::RouteKey>(record.route));
+  if (found == context_.gateways.end() || found->second->closing()) return OnPong(id, false);
+  AsGateway(*found->second).AskPong(id);
 }
 
 void Barriers::AnswerFence(delivery::RouteFenceRecord asked,
@@ -145,8 +140,9 @@ void Barriers::AnswerFence(delivery::RouteFenceRecord asked,
 void Barriers::OnPong(uint64_t id, bool came) {
   if (const auto fence = fences_.extract(id)) {
     using Step = delivery::RouteFenceRecord::Step;
-    return AnswerFence(fence.mapped(),
-                       fence.mapped().step == Step::kAskLink ? Step::kLinkPassed : Step::kPassed);
+    return AnswerFence(fence.mapped(), fence.mapped().step == Step::kAskGateway
+                                           ? Step::kGatewayPassed
+                                           : Step::kPassed);
   }
   const auto found = parts_.find(id);
   if (found == parts_.end()) return;

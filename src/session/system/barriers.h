@@ -98,7 +98,7 @@ class Barriers {
   void Begin(Request request, BarrierRecord record);
   void AddDeadline(uint64_t id, uint64_t delay_ms);
   void PartDone(unsigned origin, uint64_t request, uint32_t routes);
-  void FenceLink(const delivery::RouteFenceRecord& record);
+  void FenceGateway(const delivery::RouteFenceRecord& record);
   void AnswerFence(delivery::RouteFenceRecord asked, delivery::RouteFenceRecord::Step step);
   void Answer(const Request& request, bool complete);
   void OnTimer();

@@ -157,16 +157,22 @@ uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view sub
   return 0;
 }
 
-std::vector<subject::RouteKey> StreamInterest::OwnLinksTo(
+std::vector<subject::RouteKey> StreamInterest::GatewaysTo(
     subject::AccountId account, const std::vector<std::string_view>& subjects) {
+  if (context_.options->gateway.name.empty()) return {};
   std::set<subject::RouteKey> links;
   for (const std::string_view destination : subjects) {
     const std::string_view subject = subject::WithoutGatewayPrefix(destination);
-    for (const subject::Filter* const filter : context_.cache.Match(account, subject).leaves) {
-      const delivery::LeafPeer& peer = delivery::PeerOf(*filter);
-      if ((peer.link != 0 || peer.gateway != nullptr) && MaySendTo(*filter, subject))
-        links.insert(peer.link_key != 0 ? peer.link_key : filter->route());
-    }
+    const auto add = [&](const subject::LeafFilters& filters) {
+      for (const subject::Filter* const filter : filters) {
+        const delivery::LeafPeer& peer = delivery::PeerOf(*filter);
+        if (peer.gateway != nullptr && MaySendTo(*filter, subject))
+          links.insert(peer.link_key != 0 ? peer.link_key : filter->route());
+      }
+    };
+    const subject::MatchResult& match = context_.cache.Match(account, subject);
+    add(match.leaves);
+    for (const subject::MatchResult::Group& group : match.groups) add(group.leaves);
   }
   return {links.begin(), links.end()};
 }

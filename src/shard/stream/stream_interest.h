@@ -27,8 +27,8 @@ class StreamInterest {
   bool HasRemoteFilter(subject::AccountId account, std::string_view filter);
   bool HasNoResponder(subject::AccountId account, std::string_view subject);
   uint64_t LinkTo(subject::AccountId account, std::string_view subject);
-  /// This server's gateways and leaf links that lead to subscribers outside of queue groups.
-  std::vector<subject::RouteKey> OwnLinksTo(subject::AccountId account,
+  /// This server's gateways that lead to subscribers of the subjects.
+  std::vector<subject::RouteKey> GatewaysTo(subject::AccountId account,
                                             const std::vector<std::string_view>& subjects);
   bool IsBehindGateway(subject::AccountId account, const std::string& api);
   uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out);

@@ -383,20 +383,20 @@ void StreamPort::Work() {
           shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
     }
   }
-  link_fences_.Flush([this](subject::RouteKey link, uint64_t number) {
+  gateway_fences_.Flush([this](subject::RouteKey link, uint64_t number) {
     context_.outbox.SendPlain(
         subject::ShardOf(link),
-        delivery::RouteFenceRecord{.step = delivery::RouteFenceRecord::Step::kAskLink,
+        delivery::RouteFenceRecord{.step = delivery::RouteFenceRecord::Step::kAskGateway,
                                    .shard = context_.shard,
                                    .fence = number,
                                    .route = link});
   });
 }
 
-std::weak_ptr<void> StreamPort::FenceLinks(subject::AccountId account,
-                                           const std::vector<std::string_view>& subjects) {
+std::weak_ptr<void> StreamPort::FenceGateways(subject::AccountId account,
+                                              const std::vector<std::string_view>& subjects) {
   Service::WantWork();
-  return link_fences_.Add(interest_.OwnLinksTo(account, subjects));
+  return gateway_fences_.Add(interest_.GatewaysTo(account, subjects));
 }
 
 // Thousands of elections may end in one turn.
@@ -418,8 +418,8 @@ void StreamPort::OnFence(const delivery::RouteFenceRecord& record) {
                           .step = Step::kPassed, .shard = context_.shard, .fence = record.fence});
     return;
   }
-  if (record.step == Step::kLinkPassed) {
-    link_fences_.OnPong(record.fence);
+  if (record.step == Step::kGatewayPassed) {
+    gateway_fences_.OnPong(record.fence);
     if (engine_ != nullptr) engine_->OnFencePassed();
     return;
   }

@@ -23,8 +23,8 @@
 #include "shard/stream/disk_requests.h"
 #include "shard/stream/drop_report.h"
 #include "shard/stream/frame_port.h"
+#include "shard/stream/gateway_fences.h"
 #include "shard/stream/held_responses.h"
-#include "shard/stream/link_fences.h"
 #include "shard/stream/member_files.h"
 #include "shard/stream/raft_peers.h"
 #include "shard/stream/route_fences.h"
@@ -151,8 +151,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
   const base::MemoryGuard& Memory() override { return context_.outbox.interconnect().memory(); }
   void AwaitClusters(subject::AccountId account, const std::function<void()>& done) override;
   uint64_t FenceRoutes() override;
-  std::weak_ptr<void> FenceLinks(subject::AccountId account,
-                                 const std::vector<std::string_view>& subjects) override;
+  std::weak_ptr<void> FenceGateways(subject::AccountId account,
+                                    const std::vector<std::string_view>& subjects) override;
   bool HasPassed(uint64_t fence) override { return fences_.AllPassed(fence); }
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
@@ -195,7 +195,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   // Of SubscribeAsClient(), by number.
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
   HeldResponses held_responses_{context_, *this};
-  LinkFences link_fences_;
+  GatewayFences gateway_fences_;
   RouteFences fences_;
   uint64_t last_fence_ = 0;
   bool fence_is_new_ = false;  // made in this Work()

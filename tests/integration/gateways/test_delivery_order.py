@@ -7,8 +7,11 @@ from harness import wait_for
 from region_streams import Visitor, start
 from superclusters import dialler_of
 
+CONSUMERS = {"push": {"deliver_subject": "deliver"}, "group": {"deliver_subject": "deliver", "deliver_group": "g"},
+             "pull": {}}
 
-@pytest.mark.parametrize("kind", ["push", "pull"])
+
+@pytest.mark.parametrize("kind", CONSUMERS)
 def test_the_next_leader_does_not_overtake_a_slow_gateway(stage, kind):
     world = start(stage, "MMM-M", relays=True)
     east, (west,) = world.regions
@@ -22,8 +25,8 @@ def test_the_next_leader_does_not_overtake_a_slow_gateway(stage, kind):
 
     owner, reader = Visitor(east[0]), Visitor(west, "east").ready()
     owner.add_stream("S", "s", num_replicas=3)
-    reader.subscribe("deliver", "deliveries")
-    reader.add_consumer("S", "C", **{"deliver_subject": "deliver"} if kind == "push" else {})
+    reader.subscribe("deliver g" if kind == "group" else "deliver", "deliveries")
+    reader.add_consumer("S", "C", **CONSUMERS[kind])
     if kind == "pull":
         reader.publish("$JS.east.API.CONSUMER.MSG.NEXT.S.C", json.dumps({"batch": 100}).encode(), "deliver")
     owner.put("s", b"0")

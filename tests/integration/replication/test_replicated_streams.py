@@ -208,18 +208,24 @@ def test_republished_messages_come_once(three):
     three.check_copies("S", sent)
 
 
-def test_a_long_purge_beside_a_deletion_gets_one_answer(three):
+@pytest.mark.parametrize(("operation", "body"), [
+    ("STREAM.PURGE.S", {"filter": "S.a"}),
+    ("CONSUMER.DELETE.S.c", {}),
+    ("CONSUMER.CREATE.S.c",
+     {"stream_name": "S", "config": {"durable_name": "c", "ack_policy": "explicit", "filter_subject": "S.kept"}})])
+def test_a_long_removal_beside_a_deletion_gets_one_answer(three, operation, body):
     app = three.client(three.meta_leader())
-    purges = []
+    requests = []
     for _ in range(6):
-        app.add_stream("S")
+        app.add_stream("S", retention="interest")
+        app.add_consumer("S", "c")
         three.lead_on("S", three.meta_leader())
         app.put("S.kept", 1)
         app.connection.send(b"PUB S.a 0\r\n\r\n" * 30_000)
         app.put("S.kept", 2)
         deletion = app.send("$JS.API.STREAM.DELETE.S")
-        purges.append(app.send("$JS.API.STREAM.PURGE.S", {"filter": "S.a"}))
+        requests.append(app.send("$JS.API." + operation, body))
         assert app.next(deletion).json()["success"]
-        assert error_code(app.next(purges[-1]).json()) in (None, 10059)
+        assert error_code(app.next(requests[-1]).json()) in (None, 10059)
     app.add_stream("S")
-    assert not [answer for purge in purges for answer in app.queues[purge]]
+    assert not [answer for request in requests for answer in app.queues[request]]

@@ -1,4 +1,4 @@
-// Which gateways and leaf links may still hold deliveries of a leader that hands over. Pure.
+// Which gateways may still hold deliveries of a leader that hands over. Pure.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace martlet::shard {
 ///
 /// Thread: that of the stream shard.
 /// Bound:  one entry for each PING until its PONG; a link without PONGs is closed.
-class LinkFences {
+class GatewayFences {
  public:
   /// The result expires when all these links have answered.
   std::weak_ptr<void> Add(const std::vector<subject::RouteKey>& links) {
