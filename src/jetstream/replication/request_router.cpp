@@ -444,11 +444,12 @@ void RequestRouter::LeaveTo(ServerId leader, const StreamKey& key) {
 bool RequestRouter::MayBeOutdated(const Account& account, const Context& turn,
                                   const Incoming& message) const {
   const RequestTarget target = TargetOf(message);
-  if (target.type == "stream_create") {
-    return changes_.MayBeDeleted({account.name(), target.name}, turn.engine.timers.now()) &&
-           cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
-  }
-  if (target.type != "consumer_create") return false;
+  const bool is_gone = cluster_.state().Find({account.name(), std::string(target.name)}) == nullptr;
+  if (target.type == "stream_create")
+    return is_gone &&
+           changes_.MayBeDeleted({account.name(), target.name}, turn.engine.timers.now());
+  // Without a stream, "not found" is right however old the request is.
+  if (target.type != "consumer_create" || (is_gone && turn.stream == nullptr)) return false;
   const RecentChanges::Name name = {account.name(), target.name, target.consumer};
   return HasNamedConsumer(turn, target) ? changes_.WasUpdatedByAnother(name, message.body)
                                         : !target.consumer.empty() && changes_.WasDeleted(name);
