@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/contains_byte.h"
 #include "delivery/gateway_recipient.h"
@@ -96,6 +97,32 @@ void PeerFanout::PassOnTo(const Filter& filter, const Message& message, const So
               is_marked ? PassedOn(rank, source, filter.queue()) : std::string(filter.queue()),
               message, source, shared);
   if (shared != nullptr) shared->Release();
+}
+
+bool PeerFanout::ReturnToCaller(std::string_view queue, const Message& request,
+                                const Source& source) {
+  constexpr uint32_t kHighestRank = UINT32_MAX;  // ends the search in this cluster
+  if (request.reply.empty() || request.reply.starts_with('$') ||
+      source.passed_rank == kHighestRank || !IsExported(request, *core_.options))
+    return false;
+  MatchResult match;  // the result of the cache is in use
+  core_.index.Match(request.account, request.reply, match);
+  // A shorter filter is taken for that of an observer.
+  const auto order = [](const Filter* one) {
+    return std::pair(one->text().size(), !one->remote() || one->rank() == 0);
+  };
+  const Filter* inbox = nullptr;
+  const auto consider = [&](const Filter* one) {
+    if (inbox == nullptr || order(one) > order(inbox)) inbox = one;
+  };
+  std::ranges::for_each(match.plain, consider);
+  std::ranges::for_each(match.remote, consider);
+  std::ranges::for_each(match.leaves, consider);
+  if (inbox == nullptr || !inbox->remote() || inbox->rank() == 0) return false;
+  SharedPayload* shared = nullptr;
+  SendToRoute(inbox->route(), PassedOn(kHighestRank, source, queue), request, source, shared);
+  if (shared != nullptr) shared->Release();
+  return true;
 }
 
 void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Message& message,

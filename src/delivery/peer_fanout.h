@@ -50,6 +50,11 @@ class PeerFanout {
   /// `have_left`.
   bool PassOn(const subject::MatchResult::Group& group, const Message& message,
               const Source& source, bool have_left);
+  /// For a request that must go to a hub. Only the uplink of the caller's server announces the
+  /// reply subject, and this server's could overtake it. False: the caller is on no other Martlet
+  /// of this cluster, or the request has been returned before.
+  [[gnu::cold]] bool ReturnToCaller(std::string_view queue, const Message& request,
+                                    const Source& source);
   /// For the group of that filter, and with the mark if its peer knows that.
   void PassOnTo(const subject::Filter& filter, const Message& message, const Source& source);
   /// Moves that mark from the front of `queues` into the source. False: there is none.

@@ -409,6 +409,9 @@ bool QueueDelivery::PassOn(const MatchResult::Group& group, const MatchResult& m
   if (IsExported(message, *core_.options) && peers_.PassOn(rest, message, source, have_left))
     return true;
   const Filter* link = is_routed ? PickForRouted(rest, message, have_left) : nullptr;
+  if (link != nullptr && PeerOf(*link).holder == leaf::Holder::kUplink &&
+      peers_.ReturnToCaller(group.queue, message, source))
+    return true;
   if (link == nullptr && !is_refused) link = leaves_.PickToPassOn(rest, message, source);
   if (link != nullptr) peers_.PassOnTo(*link, message, source);
   return link != nullptr;

@@ -2,7 +2,8 @@
 import pytest
 
 from fences import arrivals, numbered, settle
-from superclusters import tenants
+from leaf_nodes import remote
+from superclusters import dialler_of, tenants
 
 pytestmark = pytest.mark.usefixtures("own")
 
@@ -72,3 +73,22 @@ def test_it_returns_from_a_region_but_not_to_an_isolated_leaf_node(stage, connec
     world.heal()
     settle(local, leaving)
     assert [one.body for one in arrivals(leaving, joining)[0]] == ([] if is_isolated else numbered(20))
+
+
+def test_a_request_takes_the_uplink_that_announces_its_reply_subject(stage, connect):
+    hub = stage.hub()
+    entry, slow, fast = (stage.relay(hub.leaf_port) for _ in range(3))
+    entry.cut()
+    near, far = stage.cluster("edge", (None, None), remotes=[remote(entry)])
+    entry.choose = lambda connection: slow if dialler_of(connection, [near]) else fast
+    hub.wait_for_links(2)
+    caller, staying = connect(near, None), connect(hub, None).subscribe("job", queue="q")
+    leaving = connect(far, None).subscribe("job", queue="q")
+    leaving.send(b"UNSUB 1 1\r\n")
+    settle(caller, leaving, staying)
+    settle(leaving, staying)
+    slow.delay = 0.2
+    caller.send(b"SUB inbox 1\r\n" + b"PUB job inbox 0\r\n\r\n" * 5)
+    for body in numbered(4):
+        staying.publish(staying.next().reply, body)
+    assert [one.body for one in arrivals(staying, caller)[0]] == numbered(4)
