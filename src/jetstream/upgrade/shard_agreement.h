@@ -17,6 +17,10 @@ class ShardAgreement {
  public:
   explicit ShardAgreement(unsigned shards) : shards_(shards) {}
 
+  /// Until the first shard holds its input it may create streams, for which the others must answer.
+  void SetFirstHolds(bool holds) { first_holds_ = holds; }
+  bool first_holds() const { return first_holds_; }
+
   void NoteIdle() { ++idle_; }
   bool all_idle() const { return idle_ == shards_; }
   /// Takes NoteIdle() back. False: it is too late, because others may have closed.
@@ -52,6 +56,7 @@ class ShardAgreement {
 
  private:
   const unsigned shards_;
+  std::atomic<bool> first_holds_{false};
   std::atomic<unsigned> idle_{0};
   std::atomic<unsigned> gone_{0};
   std::atomic<unsigned> loaded_{0};

@@ -147,6 +147,8 @@ bool StreamHandover::AdvanceToClosed() {
       return false;
     }
     failure_.clear();
+    if (port_.stream_shard() == 0) agreement.SetFirstHolds(true);
+    if (!agreement.first_holds()) return false;
     if (engine != nullptr) engine->handover().Hold();
     Enter(Phase::kDraining);
     return true;
@@ -236,6 +238,7 @@ void StreamHandover::Load() {
 }
 
 void StreamHandover::Serve() {
+  if (port_.stream_shard() == 0) port_.directory_.agreement().SetFirstHolds(false);
   const bool was_held = holds();
   const bool is_new = phase_ == Phase::kResuming;
   phase_ = Phase::kServing;
