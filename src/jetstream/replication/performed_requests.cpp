@@ -77,10 +77,16 @@ void PerformedRequests::OnRequest(note::Request request) {
   if (Replica* const replica = cluster_.replicas().Find(key)) replica->Poke();
 }
 
-bool PerformedRequests::AwaitsReplyInterest(const Waiting& waiting) const {
-  return waiting.awaits_interest &&
-         cluster_.router().AwaitsReplyInterest(waiting.request,
-                                               waiting.since + RequestRouter::kReplyInterestMs);
+// After a partition, the route with that interest can resume seconds later than the note's
+// connection.
+bool PerformedRequests::AwaitsReplyInterest(Waiting& waiting) {
+  if (!waiting.awaits_interest ||
+      !cluster_.router().AwaitsReplyInterest(waiting.request, waiting.since + kTimeoutMs / 2))
+    return false;
+  EngineContext& engine = cluster_.engine();
+  if (engine.timers.now() < waiting.since + RequestRouter::kReplyInterestMs) return true;
+  if (waiting.fence == 0) waiting.fence = engine.host.FenceRoutes();
+  return !engine.host.HasPassed(waiting.fence);
 }
 
 // Before the answer and its receipt, so that the next leader answers if this one fails meanwhile.

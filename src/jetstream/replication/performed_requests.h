@@ -53,6 +53,7 @@ class PerformedRequests {
     uint64_t since = 0;
     bool awaits_interest = true;               // in its reply
     std::shared_ptr<bool> clusters_know = {};  // the stream's subjects; null: nobody has asked
+    uint64_t fence = 0;                        // begun when that interest was overdue
   };
   struct Sent {
     StreamKey key;
@@ -63,7 +64,7 @@ class PerformedRequests {
   };
 
   bool IsAnswered(const note::Request& request) const;
-  bool AwaitsReplyInterest(const Waiting& waiting) const;
+  bool AwaitsReplyInterest(Waiting& waiting);
   bool AwaitsClusters(const Context& turn, const StreamKey& key, Waiting& waiting);
   bool TakesRepeats(const Assignment& stream) const;
   void Repeat();

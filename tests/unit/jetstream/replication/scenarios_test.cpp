@@ -77,6 +77,15 @@ TEST_F(Scenario, AResponseWaitsForTheInterestThatItsRequestHasOvertaken) {
                   .Has("did_create"));
 }
 
+TEST_F(Scenario, AResponseWaitsLongerForInterestWhileARouteIsHeldUp) {
+  Create();
+  world_.interest_delay_ms = 500;
+  Leader().lacks_interest_until = world_.now() + 1200;
+  EXPECT_EQ(world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3,"max_msgs":5)"))
+                .Number("max_msgs"),
+            5);
+}
+
 TEST_F(Scenario, ANewLeaderDoesNotRepeatAResponseForWhichItLackedInterest) {
   Create();
   Server& next = Follower();
