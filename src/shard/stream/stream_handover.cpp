@@ -277,7 +277,7 @@ void StreamHandover::Hold(uint64_t subscription, bool is_as_client,
     return;
   }
   // If this member is elected meanwhile, the leader before it may have had the message too.
-  sender.fence = std::min(sender.fence, port_.last_fence_);
+  sender.fence = std::min(sender.fence, port_.fences_.last());
   held_.Add(subscription, message, sender);
   if (held_.bytes() > kPauseBytes && sender.connection != 0 && !is_frozen_ &&
       paused_.emplace(sender.connection, sender.shard).second) {
@@ -302,7 +302,7 @@ void StreamHandover::Export(handover::Writer& out) const {
   const handover::Writer::Group own(out);
   out.Flag(port_.serves_);
   out.Signed(max_store_bytes_.value_or(-1));
-  out.Number(port_.last_fence_);
+  out.Number(port_.fences_.last());
   out.Number(port_.subscriptions_made_);
   {
     const handover::Writer::Group all(out);
@@ -323,7 +323,7 @@ void StreamHandover::Import(handover::Reader& in) {
   handover::Reader own = in.Group();
   port_.serves_ = own.Flag();
   if (const int64_t bytes = own.Signed(); bytes >= 0) max_store_bytes_ = bytes;
-  port_.last_fence_ = own.Number(UINT64_MAX / 2);
+  port_.fences_.set_last(own.Number(UINT64_MAX / 2));
   const uint64_t made = own.Number(UINT64_MAX / 2);
   for (handover::Reader all = own.Group(); all.more();) {
     all.Group().Isolate([&](handover::Reader& one) {

@@ -375,56 +375,11 @@ void StreamPort::Work() {
     engine_->Work();
     TellCluster();
   }
-  // Only now, so that it follows all subscriptions that the turn has made.
-  if (std::exchange(fence_is_new_, false)) {
-    for (unsigned shard = 0; shard < context_.outbox.interconnect().shards(); ++shard) {
-      if (shard == context_.shard) continue;
-      context_.outbox.SendPlain(
-          shard, delivery::RouteFenceRecord{.shard = context_.shard, .fence = last_fence_});
-    }
-  }
-  gateway_fences_.Flush([this](subject::RouteKey link, uint64_t number) {
-    context_.outbox.SendPlain(
-        subject::ShardOf(link),
-        delivery::RouteFenceRecord{.step = delivery::RouteFenceRecord::Step::kAskGateway,
-                                   .shard = context_.shard,
-                                   .fence = number,
-                                   .route = link});
-  });
-}
-
-std::weak_ptr<void> StreamPort::FenceGateways(subject::AccountId account,
-                                              const std::vector<std::string_view>& subjects) {
-  Service::WantWork();
-  return gateway_fences_.Add(interest_.GatewaysTo(account, subjects));
-}
-
-// Thousands of elections may end in one turn.
-uint64_t StreamPort::FenceRoutes() {
-  if (std::exchange(fence_is_new_, true)) return last_fence_;
-  ++last_fence_;
-  for (unsigned shard = 0; shard < context_.outbox.interconnect().shards(); ++shard) {
-    if (shard != context_.shard) fences_.Await(shard, last_fence_);
-  }
-  Service::WantWork();
-  return last_fence_;
+  fences_.Flush();
 }
 
 void StreamPort::OnFence(const delivery::RouteFenceRecord& record) {
-  using Step = delivery::RouteFenceRecord::Step;
-  if (record.step == Step::kAsk) {
-    context_.outbox.SendPlain(
-        record.shard, delivery::RouteFenceRecord{
-                          .step = Step::kPassed, .shard = context_.shard, .fence = record.fence});
-    return;
-  }
-  if (record.step == Step::kGatewayPassed) {
-    gateway_fences_.OnPong(record.fence);
-    if (engine_ != nullptr) engine_->OnFencePassed();
-    return;
-  }
-  fences_.OnRecord(record);
-  if (engine_ != nullptr && fences_.AllPassed(record.fence)) engine_->OnFencePassed();
+  if (fences_.OnRecord(record) && engine_ != nullptr) engine_->OnFencePassed();
 }
 
 void StreamPort::Answer(const SnapshotRecord& record) {
@@ -484,7 +439,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
       .connection = source.rules().can_be_held && !IsFromGateway(source.origin) ? source.id : 0,
       .shard = source.shard,
       .may_be_dropped = !is_held && engine_->is_full() && requests_.is_hung(),
-      .fence = fences_.Passed(source.shard, source.id),
+      .fence = fences_.routes().Passed(source.shard, source.id),
       .is_follower = source.origin == delivery::Origin::kStreamRequest,
       .is_remote = IsFromPeer(source.origin) || IsFromLeaf(source.origin),
       .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty(),

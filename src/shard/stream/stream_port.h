@@ -22,12 +22,11 @@
 #include "shard/stream/account_finder.h"
 #include "shard/stream/disk_requests.h"
 #include "shard/stream/drop_report.h"
+#include "shard/stream/fence_port.h"
 #include "shard/stream/frame_port.h"
-#include "shard/stream/gateway_fences.h"
 #include "shard/stream/held_responses.h"
 #include "shard/stream/member_files.h"
 #include "shard/stream/raft_peers.h"
-#include "shard/stream/route_fences.h"
 #include "shard/stream/stream_handover.h"
 #include "shard/stream/stream_interest.h"
 #include "store/disk.h"
@@ -150,10 +149,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool IsCongested() override { return context_.outbox.blocked(); }
   const base::MemoryGuard& Memory() override { return context_.outbox.interconnect().memory(); }
   void AwaitClusters(subject::AccountId account, const std::function<void()>& done) override;
-  uint64_t FenceRoutes() override;
+  uint64_t FenceRoutes() override { return fences_.FenceRoutes(); }
   std::weak_ptr<void> FenceGateways(subject::AccountId account,
-                                    const std::vector<std::string_view>& subjects) override;
-  bool HasPassed(uint64_t fence) override { return fences_.AllPassed(fence); }
+                                    const std::vector<std::string_view>& subjects) override {
+    return fences_.FenceGateways(interest_.GatewaysTo(account, subjects));
+  }
+  bool HasPassed(uint64_t fence) override { return fences_.routes().AllPassed(fence); }
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
@@ -195,10 +196,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   // Of SubscribeAsClient(), by number.
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
   HeldResponses held_responses_{context_, *this};
-  GatewayFences gateway_fences_;
-  RouteFences fences_;
-  uint64_t last_fence_ = 0;
-  bool fence_is_new_ = false;  // made in this Work()
+  FencePort fences_{context_, *this};
   uint64_t subscriptions_made_ = 0;
   absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
   absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;
