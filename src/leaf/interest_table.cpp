@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include <absl/cleanup/cleanup.h>
 #include <absl/container/flat_hash_set.h>
 #include <absl/container/inlined_vector.h>
 
@@ -221,11 +222,32 @@ std::vector<InterestTable::Listener*> InterestTable::listeners() const {
   return all;
 }
 
+void InterestTable::TellLoop(Listener& listener, std::string_view suffix) const {
+  if (!listener.told_.empty()) return;
+  for (const Entries* const entries : {&of_cluster_, &of_links_}) {
+    for (auto one = entries->lower_bound(kLoopPrefix);
+         one != entries->end() && one->first.starts_with(kLoopPrefix); ++one) {
+      const auto& [key, entry] = *one;
+      if (key.ends_with(suffix) && SplitKey(key).queue.empty() &&
+          WeightFor(listener, entry, key) > 0)
+        return listener.Tell(key, {}, 1);
+    }
+    if ((listener.kind_ & kIsolated) != 0) return;
+  }
+}
+
 bool InterestTable::Continue(Listener& listener, size_t entries) {
   if (listener.knows_from_ == 0) return true;
   auto near = of_cluster_.upper_bound(listener.told_);
   auto far =
       (listener.kind_ & kIsolated) != 0 ? of_links_.end() : of_links_.upper_bound(listener.told_);
+  // The loop subjects of links go first, for a peer whose own one TellLoop() cannot recognize.
+  absl::InlinedVector<std::string_view, 2> near_loops;
+  const auto tell_near_loops = [&] {
+    for (const std::string_view subject : near_loops) listener.Tell(subject, {}, 1);
+    near_loops.clear();
+  };
+  const absl::Cleanup at_end = tell_near_loops;
   for (; near != of_cluster_.end() || far != of_links_.end(); --entries) {
     if (entries == 0) return false;
     const bool takes_near =
@@ -235,6 +257,12 @@ bool InterestTable::Continue(Listener& listener, size_t entries) {
     if (entry.number >= listener.knows_from_) continue;
     const auto [subject, queue] = SplitKey(key);
     const uint64_t weight = WeightFor(listener, entry, subject);
+    if (!subject.starts_with(kLoopPrefix)) {
+      tell_near_loops();
+    } else if (takes_near && queue.empty() && weight > 0) {
+      near_loops.push_back(subject);
+      continue;
+    }
     const Holder holder = HolderInCycle((listener.kind_ & kSpoke) != 0);
     if (!imported_.empty() && Hears(listener.kind_, holder, subject)) {
       const ImportDepths depths =

@@ -33,8 +33,13 @@ std::string LoopSubjectFront(const ShardContext& context, AccountId account) {
   return std::string(leaf::kLoopPrefix) + LoopDigits(hash);
 }
 
+// From what a peer learns in the handshake.
+std::string LoopSubjectBack(std::string_view server_id, std::string_view account) {
+  return LoopDigits(base::HashBytes(server_id, base::HashBytes(account, 1)));
+}
+
 std::string LoopSubjectBack(const ShardContext& context, AccountId account) {
-  return LoopDigits(base::HashBytes(context.server_id, uint64_t{account} << 1U | 1U));
+  return LoopSubjectBack(context.server_id, context.accounts[account].name);
 }
 
 }  // namespace
@@ -163,16 +168,13 @@ void LeafBoard::ContinueWalk() {
   const bool has_ended = walk_.Continue(context_.index, [&](const subject::Filter& filter) {
     Table* const table = Find(filter.account());
     if (table == nullptr || table->complete_after <= walks_) return;
-    const auto set = [&] {
+    table->interest.AsExisting([&] {
       if (!filter.remote()) return OnLocal(filter, AnnouncedWeight(filter));
       const PeerInterest found = PeerInterest::Of(filter);
       // Its shard has reported it already, with the depths that the index lacks.
       if (!table->interest.IsImported(found.share, found.subject, found.queue))
         OnPeerInterest(found);
-    };
-    // These go ahead of this server's own. So a peer that finds its loop subject closes the new
-    // link before it passes ours on, which would close an old link too.
-    filter.text().starts_with(leaf::kLoopPrefix) ? set() : table->interest.AsExisting(set);
+    });
   });
   if (!has_ended) return;
   if (++walks_ < walks_wanted_)
@@ -196,10 +198,12 @@ void LeafBoard::ContinueTelling() {
     } else if (!link.has_room()) {
       blocked_.push_back(&link);
       if (!blocked_timer_.armed()) context_.timers.Arm(blocked_timer_, kBlockedMs);
-    } else if (!table.interest.Continue(link, kPieceFilters / 4)) {
-      telling_.push_back(&link);
     } else {
-      link.OnToldAll();
+      // So the peer closes the new link before it passes the loop subjects of other servers back
+      // to them, which would close their old links too.
+      table.interest.TellLoop(link, LoopSubjectBack(link.peer_id(), link.role().peer_account));
+      table.interest.Continue(link, kPieceFilters / 4) ? link.OnToldAll()
+                                                       : telling_.push_back(&link);
     }
   }
 }

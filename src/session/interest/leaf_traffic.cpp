@@ -13,6 +13,7 @@
 #include "session/interest/leaf_board.h"
 #include "session/interest/leaf_publisher.h"
 #include "session/interest/local_interest.h"
+#include "session/leaf/leaf_link.h"
 #include "session/lower_limit.h"
 #include "subject/subject.h"
 
@@ -97,6 +98,8 @@ void LeafTraffic::TellDepths(const leaf::DepthsLine& line) {
   ++client_.context().operation_steps;
   output_.SendLine(line.Text());
 }
+
+const std::string& LeafTraffic::peer_id() const { return client_.leaf()->peer_id(); }
 
 bool LeafTraffic::has_room() const {
   constexpr int64_t kBytesMax = 1 << 20;

@@ -68,6 +68,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   // For the LeafBoard.
   void Tell(std::string_view subject, std::string_view queue, uint32_t weight) override;
   void TellDepths(const leaf::DepthsLine& line) override;
+  const std::string& peer_id() const;
   bool has_room() const;
   bool knows_all() const { return knows_all_; }
   void OnToldAll();

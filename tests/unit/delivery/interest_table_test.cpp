@@ -27,10 +27,12 @@ struct Peer final : InterestTable::Listener {
     const Known::key_type key(subject, queue);
     EXPECT_NE(known.contains(key) ? known[key] : 0, weight) << subject << " " << queue;
     known[key] = weight;
+    order.emplace_back(subject);
     if (weight == 0) known.erase(key);
   }
   void TellDepths(const DepthsLine& line) override { depths += line.Text(); }
   std::string depths;
+  std::vector<std::string> order;
   const bool is_spoke, is_isolated;
   const uint64_t origin;
   bool knows_all = false;
@@ -181,6 +183,22 @@ TEST(DepthsLineTest, RefusesWhatItWouldNotWrite) {
   for (const char* text : {"", "#", "# a", "#1", "#0 a", "#1, a", "#-1 a", "#1x a", "#1 a q r",
                            "#1 a\rb", "#4294967296 a", "#0,0,0,0,0,0,0,0,1,1 a"})
     EXPECT_FALSE(DepthsLine::Parse(text)) << text;
+}
+
+TEST(InterestTable, ANewLinkHearsItsOwnLoopSubjectFirstAndThatOfThisServerLast) {
+  InterestTable table;
+  for (const char* const subject : {"$LDS.a", "x"}) table.Set({}, subject, {}, 1);
+  for (const char* const subject : {"$LDS.b", "$LDS.c"})
+    table.Set({.holder = Holder::kDownlink, .id = 1, .origin = 1}, subject, {}, 1);
+  Peer replacement(false, false, 1), recognized(true, false, 2), unknown(true, false, 3);
+  for (Peer* const peer : {&replacement, &recognized, &unknown}) {
+    table.Add(*peer);
+    table.TellLoop(*peer, peer == &unknown ? "z" : "c");
+  }
+  EXPECT_TRUE(table.Continue(unknown, 10));
+  EXPECT_TRUE(replacement.order.empty());
+  EXPECT_EQ(recognized.order, std::vector<std::string>{"$LDS.c"});
+  EXPECT_EQ(unknown.order, (std::vector<std::string>{"$LDS.b", "$LDS.c", "$LDS.a", "x"}));
 }
 
 // All at once, they could exceed the link's max_pending.

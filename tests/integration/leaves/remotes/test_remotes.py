@@ -149,6 +149,26 @@ def test_of_two_servers_that_are_leaves_of_each_other_one_link_stays(nodes):
     carries(first, second, "b")
 
 
+@pytest.mark.parametrize("shards", [1, 8])
+def test_a_link_that_closes_a_loop_takes_no_other_link_down(nodes, shards):
+    flags = ["--shards", str(shards)]
+    hub = nodes.hub(flags=flags)
+    middle = nodes.hub("middle", remotes=[remote(hub)], flags=flags)
+    last = nodes.hub("last", remotes=[remote(middle)], flags=flags)
+    others = [nodes.leaf(hub, name=f"other{number}") for number in range(4)]
+    for other in others:
+        carries(other, last)
+        carries(last, other, "b")
+    before = sorted(link_ids(hub))
+    hub.change(remotes=[remote(last)])
+    for end in hub, last:
+        end.wait_for_log("Loop detected")
+    for other in others:
+        carries(other, last, "c")
+    wait_for(lambda: sorted(link_ids(hub)) == before, lambda: str(hub.links()))
+    assert not [node for node in (middle, *others) if "Loop detected" in node.log(since_start=True)]
+
+
 def test_the_credentials_file_is_read_for_each_attempt(nodes, own, tmp_path):
     operator, account, user = Key("operator"), Key("account"), Key("user")
     hub = nodes.hub(top=f"operator: {operator_jwt(operator)}\nresolver: MEMORY\n"
