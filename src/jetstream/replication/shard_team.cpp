@@ -21,6 +21,7 @@ void Unite(std::vector<Element>& own, const std::vector<Element>& other) {
 void ShardStatus::Add(const ShardStatus& other) {
   is_ready &= other.is_ready;
   hands_over |= other.hands_over;
+  is_held |= other.is_held;
   disk_hangs |= other.disk_hangs;
   if (disk_failure.empty()) disk_failure = other.disk_failure;
   has_unregistered |= other.has_unregistered;
@@ -35,9 +36,9 @@ void ShardStatus::Add(const ShardStatus& other) {
 }
 
 bool ShardStatus::DiffersUrgently(const ShardStatus& other) const {
-  return hands_over != other.hands_over || disk_hangs != other.disk_hangs ||
-         has_unregistered != other.has_unregistered || tick_ms > other.tick_ms ||
-         unfit != other.unfit;
+  return hands_over != other.hands_over || is_held != other.is_held ||
+         disk_hangs != other.disk_hangs || has_unregistered != other.has_unregistered ||
+         tick_ms > other.tick_ms || unfit != other.unfit;
 }
 
 void ShardTeam::Post(unsigned shard, Call call) const {

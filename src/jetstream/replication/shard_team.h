@@ -23,6 +23,7 @@ struct ShardStatus {
 
   bool is_ready = false;  // see Cluster::is_ready()
   bool hands_over = false;
+  bool is_held = false;
   bool disk_hangs = false;
   std::string disk_failure = {};
   bool has_unregistered = false;

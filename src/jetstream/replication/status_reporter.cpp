@@ -49,6 +49,7 @@ ShardStatus StatusReporter::OwnStatus() const {
   const LocalReplicas& replicas = cluster_.replicas();
   ShardStatus status = {.is_ready = cluster_.is_ready(),
                         .hands_over = cluster_.hands_over(),
+                        .is_held = engine_.is_held,
                         .disk_hangs = cluster_.disk().hangs(),
                         .disk_failure = cluster_.node().disk_failure(),
                         .has_unregistered = cluster_.syncs().has_unregistered(),
@@ -93,7 +94,11 @@ void StatusReporter::SendStatus() {
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});
   }
+  // While it holds the requests of an upgrade's pause, the others must not make it the leader of a
+  // new stream: it would take older requests for that name as its own.
+  const bool hands_over = std::exchange(status.hands_over, status.hands_over || all.is_held);
   const std::string bytes = WriteNote(status);
+  status.hands_over = hands_over;
   for (const ServerId id : cluster_.servers().Reachable()) cluster_.node().SendNote(id, bytes);
   status.usage.clear();
   cluster_.servers().OnStatus(cluster_.self(), std::move(status));

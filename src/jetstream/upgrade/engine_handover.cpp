@@ -29,6 +29,16 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
   return out.bytes();
 }
 
+// The meta group has gone on during the pause. A stream that it has deleted must not serve again.
+bool MayHaveMissedChanges(Cluster& cluster) {
+  constexpr uint64_t kTimeoutMs = 500;
+  if (cluster.uptime_ms() >= kTimeoutMs) return false;
+  return std::ranges::any_of(cluster.servers().Reachable(), [&](ServerId server) {
+    const note::Status* const status = cluster.servers().StatusOf(server);
+    return status == nullptr || status->meta_revision > cluster.state().revision();
+  });
+}
+
 }  // namespace
 
 void EngineHandover::Flush() {
@@ -101,6 +111,7 @@ void EngineHandover::LeadAgain() {
 
 void EngineHandover::Release() {
   engine_.is_held = false;
+  if (engine_.cluster != nullptr) engine_.cluster->status().MarkOutdated();
   waiting_.clear();
   state_ = std::string();
   engine_.strands->ForEach([](Strand& strand) { strand.OnReleased(); });
@@ -169,7 +180,9 @@ void EngineHandover::Resume(Stream& stream) {
 
 bool EngineHandover::is_ready() const {
   if (engine_.cluster == nullptr) return true;
-  if (engine_.cluster->is_started() && !engine_.cluster->is_ready()) return false;
+  if (engine_.cluster->is_started() &&
+      (!engine_.cluster->is_ready() || MayHaveMissedChanges(*engine_.cluster)))
+    return false;
   return std::ranges::none_of(waiting_, [&](const auto& one) {
     const Replica* const replica = engine_.cluster->replicas().Find(
         {std::string(one.first.first), std::string(one.first.second)});

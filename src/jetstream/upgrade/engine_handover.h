@@ -65,7 +65,7 @@ class EngineHandover {
   void SetState(std::string state);
   /// The stream runs again.
   void Resume(Stream& stream);
-  /// Whether those streams run again that no other server can lead.
+  /// Whether those streams run again that no other server can lead, unless they were deleted.
   bool is_ready() const;
 
  private:

@@ -7,6 +7,7 @@ import pytest
 
 from cluster_command import STREAMS, Members
 from harness import PATIENCE_SECONDS, wait_for
+from roaming_client import Unanswered
 from upgrades import real_program, upgrade, waiting
 
 
@@ -64,3 +65,18 @@ def test_a_stream_with_two_replicas_only_waits(cluster, server_command, tmp_path
     with paused_upgrade(paused, server_command, tmp_path):
         queues = [client.send("S.a", number) for number in range(50)]
     assert sequences(client, queues) == list(range(2, 52))
+
+
+def test_a_stream_that_is_deleted_meanwhile_does_not_serve_again(cluster, server_command, tmp_path):
+    cluster.app.add_stream("S", 1)
+    paused = cluster.leader("S")
+    client = cluster.client(next(member for member in cluster.members if member is not paused))
+    with paused_upgrade(paused, server_command, tmp_path):
+        assert client.answer(client.send("$JS.API.STREAM.DELETE.S", ""), PATIENCE_SECONDS).json()["success"]
+        info, publish = client.send("$JS.API.STREAM.INFO.S", ""), client.send("S.a", "late")
+        assert client.answer(info, PATIENCE_SECONDS).json()["error"]["err_code"] == 10059
+    wait_for(lambda: paused.get("/healthz").status == 200 and paused.json("/jsz")["streams"] == 0, "the deletion")
+    with pytest.raises(Unanswered):
+        client.answer(info, 0.2)
+    with contextlib.suppress(Unanswered):
+        assert "error" in client.answer(publish, 0.2).json()
