@@ -12,6 +12,7 @@
 #include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/counter.h"
 #include "jetstream/stream/stream.h"
+#include "mqtt/stream_api.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -308,8 +309,14 @@ bool StreamWriter::IsOverServerLimit() const {
 bool StreamWriter::IsServerFull(std::string_view subject, std::string_view headers,
                                 std::string_view body) {
   const bool has_files = config_.storage == Storage::kFile && context_.disk != nullptr;
-  return IsOverServerLimit() ||
-         (has_files && !context_.engine.HasDiskRoom(log_.SizeOf(subject, headers, body)));
+  if (IsOverServerLimit()) return true;
+  if (!has_files) return false;
+  const uint64_t bytes = log_.SizeOf(subject, headers, body);
+  if (context_.engine.HasDiskRoom(bytes)) return false;
+  // A PUBREL of MQTT is part of an ack, so it may use the room that is kept for acks.
+  constexpr uint64_t kReleaseBytesMax = 256 << 10;
+  return config_.name != mqtt::kReleaseStream || !body.empty() ||
+         log_.state().bytes + bytes > kReleaseBytesMax;
 }
 
 std::optional<int64_t> StreamWriter::ChooseTtl(std::string& headers) const {

@@ -111,6 +111,22 @@ TEST(Durability, AFullDiskRefusesMessagesUntilOthersAreDeleted) {
   EXPECT_EQ(world.Ask("s.a", body).find("error"), std::string::npos);
 }
 
+TEST(Durability, AFullDiskTakesALimitedAmountOfMqttReleases) {
+  store::SimulatedDisk disk(1);
+  disk.set_capacity(uint64_t{26} << 20);
+  World world(&disk);
+  MakeStream(world);
+  world.Ask("$JS.API.STREAM.CREATE.$MQTT_out", R"({"name":"$MQTT_out","subjects":["out"]})");
+  disk.set_capacity(uint64_t{15} << 20);
+  world.Pass(2 * kSecondNs);
+  const std::string headers = "NATS/1.0\r\nA: " + std::string(10'000, 'a') + "\r\n\r\n";
+  EXPECT_NE(world.Ask("s.a", "", headers).find("10023"), std::string::npos);
+  EXPECT_NE(world.Ask("out", "body").find("10023"), std::string::npos);
+  int stored = 0;
+  while (world.Ask("out", "", headers).find("error") == std::string::npos) ++stored;
+  EXPECT_EQ(stored, 26);
+}
+
 TEST(Durability, AConsumerIsStoredWhenTheDiskWorksAgain) {
   store::SimulatedDisk disk(1);
   World world(&disk);
