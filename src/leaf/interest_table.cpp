@@ -222,6 +222,15 @@ std::vector<InterestTable::Listener*> InterestTable::listeners() const {
   return all;
 }
 
+bool InterestTable::LeadsToOwnLeaf(const Listener& listener) const {
+  if ((listener.kind_ & kSpoke) == 0 || !listener.told_.empty()) return false;
+  for (auto one = of_links_.lower_bound(kLoopPrefix);
+       one != of_links_.end() && one->first.starts_with(kLoopPrefix); ++one) {
+    if (SumOf(one->second, OriginKey(listener.origin_, Holder::kDownlink)) > 0) return true;
+  }
+  return false;
+}
+
 void InterestTable::TellLoop(Listener& listener, std::string_view suffix) const {
   if (!listener.told_.empty()) return;
   for (const Entries* const entries : {&of_cluster_, &of_links_}) {

@@ -93,7 +93,10 @@ class InterestTable {
   /// It hears of new interest at once, and of the rest by Continue().
   void Add(Listener& listener);
   void Remove(Listener& listener);
-  /// Before that: if it is going to hear of a loop subject that ends in `suffix`, it does so now.
+  /// Whether it leads to a hub whose cluster is also a leaf of this server.
+  bool LeadsToOwnLeaf(const Listener& listener) const;
+  /// Before Continue(): if it is going to hear of a loop subject that ends in `suffix`, it does so
+  /// now.
   void TellLoop(Listener& listener, std::string_view suffix) const;
   /// Visits at most `entries` of those that it does not know. Returns whether it knows all now.
   bool Continue(Listener& listener, size_t entries);

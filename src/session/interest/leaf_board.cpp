@@ -198,6 +198,8 @@ void LeafBoard::ContinueTelling() {
     } else if (!link.has_room()) {
       blocked_.push_back(&link);
       if (!blocked_timer_.armed()) context_.timers.Arm(blocked_timer_, kBlockedMs);
+    } else if (table.interest.LeadsToOwnLeaf(link)) {
+      link.CloseForLoop();
     } else {
       // So the peer closes the new link before it passes the loop subjects of other servers back
       // to them, which would close their old links too.

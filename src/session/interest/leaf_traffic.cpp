@@ -107,6 +107,8 @@ bool LeafTraffic::has_room() const {
          std::min(kBytesMax, client_.context().options->max_pending_bytes / 4);
 }
 
+void LeafTraffic::CloseForLoop() { client_.leaf()->CloseFor(leaf::CloseLink::Why::kLoop); }
+
 void LeafTraffic::OnToldAll() {
   knows_all_ = true;
   for (; pongs_owed_ > 0; --pongs_owed_) output_.SendLine("PONG\r\n");

@@ -72,6 +72,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   bool has_room() const;
   bool knows_all() const { return knows_all_; }
   void OnToldAll();
+  void CloseForLoop();
   void OnImportsChanged();
 
  private:

@@ -169,6 +169,20 @@ def test_a_link_that_closes_a_loop_takes_no_other_link_down(nodes, shards):
     assert not [node for node in (middle, *others) if "Loop detected" in node.log(since_start=True)]
 
 
+def test_a_hub_that_dials_its_own_leaf_cluster_keeps_its_links(nodes):
+    hub = nodes.hub()
+    members = nodes.cluster("edge", (None, None), accepts=True, remotes=[remote(hub)])
+    other = nodes.leaf(hub)
+    for member in members:
+        carries(other, member)
+    before = sorted(link_ids(hub.wait_for_links(3)))
+    hub.change(remotes=[remote(members[0])])
+    members[0].wait_for_log("Loop detected")
+    for member in members:
+        carries(other, member, "b")
+    wait_for(lambda: sorted(link_ids(hub)) == before, lambda: str(hub.links()))
+
+
 def test_the_credentials_file_is_read_for_each_attempt(nodes, own, tmp_path):
     operator, account, user = Key("operator"), Key("account"), Key("user")
     hub = nodes.hub(top=f"operator: {operator_jwt(operator)}\nresolver: MEMORY\n"
