@@ -101,6 +101,10 @@ struct ApiReply {
   bool lacks_jetstream() const {
     return error == ApiError::kNotEnabled || error == ApiError::kNotEnabledForAccount;
   }
+  /// The limits of a stream have the same code.
+  bool is_disk_error() const {
+    return error == ApiError::kStoreFailed && !description.starts_with("maximum ");
+  }
   bool is_conflict() const {
     return error == ApiError::kWrongLastSequence || error == ApiError::kWrongLastSequenceInFlight;
   }

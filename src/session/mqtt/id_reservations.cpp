@@ -48,7 +48,7 @@ void IdReservations::Store(const Key& key, uint64_t delay_ms) {
   mqtt::AddHeader(kSessionHeader, account.SessionSubject(mqtt_.hash()), headers);
   mqtt::AddHeader(kSequenceHeader, key.first->name() + "." + std::to_string(key.second), headers);
   const auto on_reply = [this, key, &reservation](const mqtt::ApiReply& reply) {
-    if (reply.is_temporary) return Store(key, mqtt_limits::kRetryMs);
+    if (reply.is_temporary || reply.is_disk_error()) return Store(key, mqtt_limits::kRetryMs);
     // Only acks can empty a full store, so the message waits for its computed identifier.
     if (!reply.ok()) SetId(reservation, mqtt::PacketIdOf(2, key.first->id_range(), key.second));
     reservation.is_stored = true;

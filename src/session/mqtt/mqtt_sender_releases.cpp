@@ -62,10 +62,8 @@ void MqttSender::StoreRelease(uint16_t packet_id) {
                     headers);
   }
   const auto on_reply = [this, packet_id](const mqtt::ApiReply& reply) {
-    // A disk that fails cannot store the ack either. The other cause is a limit of the stream.
-    const bool disk_fails =
-        reply.error == mqtt::ApiError::kStoreFailed && !reply.description.starts_with("maximum ");
-    if (reply.is_temporary || disk_fails) return PostponeReleases();
+    // A disk that fails cannot store the ack either.
+    if (reply.is_temporary || reply.is_disk_error()) return PostponeReleases();
     InFlight& stored = in_flight_.find(packet_id)->second;
     // Only acks can empty a full store, so the exchange goes on without a release.
     if (!reply.ok()) {

@@ -11,6 +11,12 @@
 namespace martlet::mqtt {
 namespace {
 
+TEST(MqttStreamApi, TellsADiskErrorFromALimit) {
+  const std::string front = R"({"error":{"code":503,"err_code":10077,"description":")";
+  EXPECT_TRUE(ReadApiReply({}, front + R"(No space left on device"}})").is_disk_error());
+  EXPECT_FALSE(ReadApiReply({}, front + R"(maximum bytes exceeded"}})").is_disk_error());
+}
+
 TEST(MqttStreamApi, TellsSuccessFromLastingAndTemporaryErrors) {
   const struct {
     const char* headers;
