@@ -70,7 +70,7 @@ void Receipts::OnReceipt(const note::Receipt& receipt) {
 
 void Receipts::Flush() {
   if (!fence_ && HasMetAll()) fence_ = cluster_.engine().host.FenceRoutes();
-  if (unsent_.empty() || AwaitsStatuses()) return;
+  if (!needs_flush()) return;
   std::vector<ServerId> takers;
   for (const ServerId server : cluster_.servers().Reachable()) {
     const note::Status* const status = cluster_.servers().StatusOf(server);

@@ -40,6 +40,7 @@ class Receipts {
   void OnReceipt(const note::Receipt& receipt);
   /// One note for each key.
   void Flush();
+  bool needs_flush() const { return !unsent_.empty() && !AwaitsStatuses(); }
 
   // The leader of a deleted stream ends with a receipt for the id of its group.
 

@@ -122,8 +122,11 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   const auto [place, is_new] = statuses_.try_emplace(from);
   const note::Status before = std::exchange(place->second, std::move(status));
   const note::Status& now = place->second;
-  // After an upgrade in place it needs this server's status, to send its receipts.
-  if (now.uptime_ms < before.uptime_ms) cluster_.status().MarkOutdated();
+  // After an upgrade in place it needs this server's status, to serve and to send its receipts.
+  if (now.uptime_ms < before.uptime_ms) {
+    cluster_.status().MarkOutdated();
+    engine_.host.WantWork();
+  }
   short_of_memory_.erase(from);
   if (from != cluster_.self() && now.memory_level >= base::MemoryLevel::kShort)
     short_of_memory_.insert(from);

@@ -32,7 +32,7 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
 // The meta group has gone on during the pause. A stream that it has deleted must not serve again.
 bool MayHaveMissedChanges(Cluster& cluster) {
   constexpr uint64_t kTimeoutMs = 500;
-  if (cluster.uptime_ms() >= kTimeoutMs) return false;
+  if (cluster.uptime_ms() >= kTimeoutMs || cluster.shared_meta().view().is_current) return false;
   return std::ranges::any_of(cluster.servers().Reachable(), [&](ServerId server) {
     const note::Status* const status = cluster.servers().StatusOf(server);
     return status == nullptr || status->meta_revision > cluster.state().revision();
@@ -120,7 +120,8 @@ void EngineHandover::Release() {
 bool EngineHandover::is_idle() const {
   if (engine_.strands->queued_bytes > 0 || engine_.loader->is_loading() ||
       !engine_.disk_failure.empty() ||
-      (engine_.cluster != nullptr && engine_.cluster->router().kept() > 0)) {
+      (engine_.cluster != nullptr &&
+       (engine_.cluster->router().kept() > 0 || engine_.cluster->receipts().needs_flush()))) {
     return false;
   }
   // A follower never rests while its group has traffic, and its leader answers for it.

@@ -161,7 +161,11 @@ bool StreamHandover::AdvanceToClosed() {
     Enter(Phase::kClosed);
     return true;
   }
-  if (phase_ == Phase::kIdle && !agreement.all_idle()) return false;
+  if (phase_ == Phase::kIdle) {
+    if (!agreement.all_idle()) return false;
+    // The last receipts of the other shards may have to leave through this one.
+    if (engine != nullptr && port_.engine_works()) engine->Work();
+  }
   // Again in kIdle, because another shard may have asked for something meanwhile.
   if (!port_.files_.is_saved() || !port_.held_responses_.empty() ||
       (engine != nullptr && !engine->handover().is_idle())) {
