@@ -56,8 +56,11 @@ void SyncQueue::Sync(Strand& strand) {
   syncing_.erase(key);
   unsynced_.erase(key);
   if (engine_.closes) return;
+  const auto assignment = cluster_.state().Find(key);
   const Synced synced =
       cluster_.is_started() ? SyncReplica(cluster_, strand) : Synced::kUnregistered;
+  // While the files were made, there was no replica for OnAssignmentChanged() to find.
+  if (cluster_.state().Find(key) != assignment) OnAssignmentChanged(key);
   if (synced == Synced::kDone) {
     reported_.erase(key);
   } else {

@@ -55,6 +55,15 @@ def test_limits_deletes_and_purges_reach_all_replicas(three):
     assert error_code(app.try_put("S.a")) == 10109
 
 
+def test_a_deletion_right_behind_the_creation_leaves_no_replica(three):
+    for number in range(30):
+        name = f"S{number}"
+        three.app.send(f"$JS.API.STREAM.CREATE.{name}", json.dumps({"name": name, "num_replicas": 3}))
+        three.app.change(f"STREAM.DELETE.{name}")
+    three.app.add_stream("LAST")
+    wait_for(lambda: [member.json("/jsz")["streams"] for member in three.members] == [1, 1, 1], "only the last stream")
+
+
 def test_a_deleted_stream_does_not_return_with_a_member_that_was_away(three):
     three.app.add_stream("S")
     three.app.add_stream("GONE")
