@@ -189,7 +189,7 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
                     : cluster_.shared_meta().PredatesLeader(sender);
   if (leads_meta && meta_term_.is_inherited && cluster_.shared_meta().PredatesLeader(sender)) {
     if (TakeInherited(account, target, message)) return nullptr;
-    is_old = WasAway();
+    is_old = WasAway() || IsAnswered(account, message);
   }
   const bool is_recent =
       is_for_meta && !leads_meta && (expects_receipt || !IsSettledByReceipt(account, target));
@@ -219,6 +219,7 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
 void RequestRouter::Remember(const Account& account, const Incoming& message) {
   const uint64_t now = cluster_.engine().timers.now();
   recent_.push_back({CopyOf(account, message), now + MetaRequests::kRememberedMs, true});
+  recent_.back().heard_wall_ms = WallMs(cluster_);
   if (const RequestTarget target = TargetOf(message);
       target.scope == Scope::kStream && account.enabled()) {
     recent_.back().stream = target.name;
@@ -294,7 +295,9 @@ void RequestRouter::FollowMetaTerm() {
       meta_requests.Add(RequestKey(*account, message), now);
     } else if (!TakeInherited(*account, target, message) && is_sure) {
       kept.until = now + kKeepMs;
-      kept.is_own = !needs_receipt && !WasAway();
+      // The note of a leader that was just elected lists only what it still remembered itself.
+      const bool is_old = WallMs(cluster_) >= kept.heard_wall_ms + MetaRequests::kRememberedMs;
+      kept.is_own = !needs_receipt && !WasAway() && !is_old && !IsAnswered(*account, message);
       Keep(std::move(kept));
     }
   }

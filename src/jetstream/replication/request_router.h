@@ -95,6 +95,7 @@ class RequestRouter {
     bool is_recent = false;       // `recent_` has it too
     std::string stream = {};      // in `recent_`: its leader answers, if it exists
     bool is_in_doubt = false;     // though it is this server's own
+    uint64_t heard_wall_ms = 0;   // in `recent_`
   };
   struct SystemWait {
     uint64_t key = 0;
