@@ -169,6 +169,22 @@ TEST(Receipts, ALateCopyOfACreationDoesNotReviveWhatWasDeleted) {
   }
 }
 
+TEST(Receipts, ASuccessorDoesNotRepeatADeletionThatTheMetaLeaderHasForgotten) {
+  ReceiptWorld world(2);
+  const size_t meta = world.Leader(true);
+  const Codes& codes = world.Send(meta, "STREAM.DELETE.S");
+  world.Pass(200);
+  EXPECT_FALSE(world.Ask("$JS.API.STREAM.CREATE.S", R"({"name":"S"})").Has("error"));
+  EXPECT_EQ(world.Ask("S", "x").Number("seq"), 1);
+  // As one that has been elected since, and has not heard those requests.
+  world.servers[meta].cluster().engine().directory.meta_requests().Reset();
+  world.servers[meta].cluster().HandOver(true);
+  world.Pass(2000);
+  EXPECT_NE(world.Leader(true), meta);
+  EXPECT_EQ(codes, Codes{0});
+  EXPECT_EQ(world.Ask("S", "x").Number("seq"), 2);
+}
+
 TEST(Receipts, ARequestBesideTheDeletionOfItsStreamGetsOneAnswer) {
   for (const char* const operation : {"STREAM.INFO.S", "STREAM.UPDATE.S"}) {
     for (uint64_t ms = 0; ms < 60; ms += 6) {
