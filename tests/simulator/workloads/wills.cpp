@@ -77,6 +77,7 @@ void RunWills(World& world, Chance& chance) {
       if (Now() - (world.WasCalmAt(one.vanished) ? kTimeout : kLatestWill) > world.ends_at)
         Fail("a will is lost", absl::StrCat(at));
       if (one.node != nullptr && world.IsSpared(observer.connection().node()) &&
+          Now() - kTimeout > observer.connection().opened_at() &&
           Now() - kWillOfDeadServer > world.failing_since)
         Fail("a will is late", absl::StrCat(at));
     }
