@@ -210,8 +210,11 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
   const bool is_own =
       decision.leader == cluster_.self() ||
       (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
-  Keep({CopyOf(account, message), cluster_.engine().timers.now() + kKeepMs, is_own && !is_old, 0,
-        is_recent});
+  Keep({.request = CopyOf(account, message),
+        .until = cluster_.engine().timers.now() + kKeepMs,
+        .is_own = is_own && !is_old,
+        .is_recent = is_recent,
+        .may_lack_receipt = !is_for_meta && !is_own && !expects_receipt});
   if (decision.action != Action::kWait) cluster_.WantRetry();
   return nullptr;
 }
@@ -541,6 +544,8 @@ bool RequestRouter::Dispatch(Kept& kept) {
   const bool finds_no_stream = target.scope == Scope::kStream && IsForMeta(*account, target) &&
                                (account->Find(std::string(target.name)) == nullptr ||
                                 changes_.WasDeleted({account->name(), target.name}));
+  // Its leader had it before the deletion, as during this server's upgrade.
+  if (finds_no_stream && kept.may_lack_receipt) return true;
   if (decision.action == Action::kLeave && kept.is_own && decision.leader != 0 &&
       (target.repeats || finds_no_stream)) {
     cluster_.notes().Send(decision.leader, std::move(kept.request));

@@ -90,12 +90,13 @@ class RequestRouter {
   struct Kept {
     note::Request request;
     uint64_t until = 0;
-    bool is_own = false;          // the others have left it to this server
-    uint64_t interest_until = 0;  // so long it waits for a subscriber to its reply
-    bool is_recent = false;       // `recent_` has it too
-    std::string stream = {};      // in `recent_`: its leader answers, if it exists
-    bool is_in_doubt = false;     // though it is this server's own
-    uint64_t heard_wall_ms = 0;   // in `recent_`
+    bool is_own = false;            // the others have left it to this server
+    uint64_t interest_until = 0;    // so long it waits for a subscriber to its reply
+    bool is_recent = false;         // `recent_` has it too
+    std::string stream = {};        // in `recent_`: its leader answers, if it exists
+    bool is_in_doubt = false;       // though it is this server's own
+    bool may_lack_receipt = false;  // from the leader of its stream
+    uint64_t heard_wall_ms = 0;     // in `recent_`
   };
   struct SystemWait {
     uint64_t key = 0;
