@@ -15,6 +15,12 @@ uint64_t AcknowledgedBytes(int fd) {
   return size >= kNeeded ? info.tcpi_bytes_acked : 0;
 }
 
+uint64_t ReceivedBytes(int fd) {
+  tcp_info info = {};
+  socklen_t size = sizeof info;
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_bytes_received : 0;
+}
+
 TcpBacklog BacklogOf(int fd) {
   tcp_info info = {};
   socklen_t size = sizeof info;

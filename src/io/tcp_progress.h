@@ -1,4 +1,4 @@
-// How the output of a TCP connection gets on.
+// How the input and output of a TCP connection gets on.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,9 @@ namespace martlet::io {
 ///
 /// Thread: any. One system call.
 uint64_t AcknowledgedBytes(int fd);
+
+/// Bytes that have arrived since the connection began, read or not; 0 if the kernel does not say.
+uint64_t ReceivedBytes(int fd);
 
 struct TcpBacklog {
   enum class Limit : uint8_t { kUnknown, kPeer, kNetwork };

@@ -128,13 +128,12 @@ class LeafPlayer(replay_security.Player):
         self.peer(which).begin_s2()
 
     def on_tls(self, which, text):
-        peer = self.peer(which)
-        if not peer.is_dialed:
+        if self.transcript.kinds.get(which) not in self.DIALLED:
             super().on_tls(which, text)
             return
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(f"{self.folder}/server.pem", f"{self.folder}/server.key")
-        peer.begin_tls(context, None)
+        self.peer(which).begin_tls(context, None)
 
 
 if __name__ == "__main__":

@@ -284,7 +284,7 @@ class Player:
             context.set_ciphers(wishes["ciphers"])
         if "cert" in wishes:
             context.load_cert_chain(f"{self.folder}/{wishes['cert']}.pem", f"{self.folder}/{wishes['cert']}.key")
-        peer = self.peer(which)
+        peer = self.peer(which)  # connects only now: loading certificates would use up the time of handshake_first
         try:
             peer.begin_tls(context, wishes.get("sni", "localhost"))
         except OSError as why:

@@ -1,11 +1,13 @@
 #include "shard/client/client_connection.h"
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
 
 #include "base/clock.h"
 #include "base/unix_socket.h"
+#include "io/tcp_progress.h"
 #include "session/leaf/leaf_link.h"
 #include "session/listener_table.h"
 #include "shard/shard.h"
@@ -72,7 +74,10 @@ class ClientConnection::Opening final : public transport::TlsHost,
                                  .shows_address = !is_proxied});
     if (session().closing()) return;
     if (falls_back_) {
-      Arm(delivery::ToMs(settings.tls->options().first_fallback));
+      // Timers count from the start of the turn, which may lie before the client has connected.
+      const std::chrono::nanoseconds turn(connection_.shard_.loop().Now() -
+                                          session().context().now_ns);
+      Arm(delivery::ToMs(settings.tls->options().first_fallback + turn));
     } else if (is_proxied) {
       Arm(kProxyMs);
     } else {
@@ -232,7 +237,8 @@ class ClientConnection::Opening final : public transport::TlsHost,
   void OnTimeout() {
     if (std::exchange(falls_back_, false)) {
       Arm(proxy_ == nullptr ? tls_ms_ : kProxyMs);
-      if (!tls_->is_waiting()) return;
+      // A delayed shard may not have read the hello yet, and a plain INFO would end its handshake.
+      if (!tls_->is_waiting() || io::ReceivedBytes(connection_.descriptor()) > 0) return;
       tls_->EndWaiting();
       return Greet();
     }

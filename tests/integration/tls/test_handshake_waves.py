@@ -3,8 +3,13 @@ import contextlib
 import os
 import pathlib
 import select
+import socket
 import ssl
+import time
 
+import pytest
+
+from harness import wait_for
 from pauses import stopped
 from tls_peers import TlsServer, context
 from tls_pki import Cert, authority, pair, rsa_key, trusting
@@ -24,11 +29,32 @@ def test_no_thread_stands_behind_other_programs(server_command):
             assert os.sched_getscheduler(threads[name]) == os.SCHED_BATCH
 
 
-def test_a_route_and_a_connected_client_pass_a_wave(server_command):
+def client_hello():
     output = ssl.MemoryBIO()
     with contextlib.suppress(ssl.SSLWantReadError):
         context().wrap_bio(ssl.MemoryBIO(), output).do_handshake()
-    hello = output.read()
+    return output.read()
+
+
+def test_a_hello_that_waits_to_be_read_gets_no_plain_info(server_command):
+    hello, window = client_hello(), 0.8
+    with (TlsServer(server_command, f'{pair(Cert())}, handshake_first: "{window}s"', clustered=False,
+                    cpus=[min(os.sched_getaffinity(0))]) as one, contextlib.ExitStack() as stack):
+        idle, begin = one.fds(), time.monotonic()
+        # More than a shard reads in one turn.
+        wave = [stack.enter_context(socket.create_connection(("127.0.0.1", one.port), 30)) for _ in range(300)]
+        wait_for(lambda: one.fds() >= idle + len(wave) - 1, "the connections are accepted")
+        with stopped(one):
+            if time.monotonic() - begin > 0.9 * window:
+                pytest.skip("the machine is too slow to connect the wave within the window")
+            for sock in wave:
+                sock.sendall(hello)
+            time.sleep(window)
+        assert [sock.recv(1) for sock in wave] == [b"\x16"] * len(wave)  # a handshake record
+
+
+def test_a_route_and_a_connected_client_pass_a_wave(server_command):
+    hello = client_hello()
     keys = f"{pair(Cert(ROOT, key=rsa_key(3072)))}, {trusting(ROOT)}"
     with (TlsServer(server_command, keys, cpus=[min(os.sched_getaffinity(0))]) as one, select.epoll() as answers,
           contextlib.ExitStack() as stack):
