@@ -35,7 +35,7 @@ bool IsForStreamShard(const RequestTarget& target) {
 }
 
 bool IsNew(const Account& account, uint64_t now) {
-  return account.is_resolved() && now < account.known_since_ms() + RequestRouter::kNewAccountMs;
+  return account.is_resolved() && now < account.known_since_ms() + RequestCopies::kNewAccountMs;
 }
 
 }  // namespace
@@ -84,16 +84,9 @@ bool RequestRouter::IsFirstCopy(const Account& account, const Incoming& message,
                                 bool is_passed_on) {
   const uint64_t now = cluster_.engine().timers.now();
   const bool is_new = IsNew(account, now);
-  if (!is_new && (is_passed_on || heard_.empty())) return !is_passed_on;
+  if (!is_new && (is_passed_on || copies_.empty())) return !is_passed_on;
   const uint64_t hash = absl::HashOf(account.id(), message.subject, message.reply, message.body);
-  if (const auto found = heard_.find(hash); found != heard_.end()) {
-    return !is_passed_on && !std::exchange(found->second.awaits_own_copy, false);
-  }
-  // Once it is full, it stays so for as long as the copies of what it could not note may come.
-  if (heard_.size() >= kHeardMax) heard_is_full_until_ = now + kNewAccountMs;
-  if (!is_new || now < heard_is_full_until_) return !is_passed_on;
-  heard_[hash] = {now + kNewAccountMs, is_passed_on};
-  return true;
+  return copies_.IsFirst(hash, is_passed_on, is_new, now);
 }
 
 RequestRouter::Decision RequestRouter::Decide(const Account& account, const RequestTarget& target,
@@ -421,6 +414,12 @@ void RequestRouter::Watch(const Account& account, const RequestTarget& target, S
                                      {CopyOf(account, message), leader, now, now + wait_ms});
 }
 
+bool RequestRouter::IsForDeletedStream(const note::Request& request) const {
+  const RequestTarget target = TargetOf({.subject = request.subject});
+  return target.scope == Scope::kStream && changes_.WasDeleted({request.account, target.name}) &&
+         cluster_.state().Find({request.account, std::string(target.name)}) == nullptr;
+}
+
 // A leader that is only silent may yet answer, unless it has been replaced.
 bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   const auto& [request, leader, since, not_before] = watched;
@@ -428,15 +427,16 @@ bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   if (account == nullptr) return false;
   const RequestTarget target = TargetOf(ViewOf(*account, request));
   if (leader == RequestLedger::kAnyLeader && !IsForMeta(*account, target)) return false;
+  const bool is_overdue = cluster_.engine().timers.now() >= since + kKeepMs;
   // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
   if (target.scope == Scope::kStream && changes_.WasDeleted({account->name(), target.name}) &&
-      cluster_.engine().timers.now() < since + kKeepMs &&
-      !cluster_.receipts().HasLast({request.account, std::string(target.name)}))
+      !is_overdue && !cluster_.receipts().HasLast({request.account, std::string(target.name)}))
     return false;
   const Action action = Decide(*account, target, false).action;
+  if (action == Action::kLeave) return is_overdue && IsForDeletedStream(request);
   return action == Action::kPerform ||
-         (action != Action::kLeave && leader != 0 && leader != cluster_.self() &&
-          leader != RequestLedger::kAnyLeader && !cluster_.servers().IsReachable(leader));
+         (leader != 0 && leader != cluster_.self() && leader != RequestLedger::kAnyLeader &&
+          !cluster_.servers().IsReachable(leader));
 }
 
 void RequestRouter::LeaveTo(ServerId leader, const StreamKey& key) {
@@ -477,8 +477,13 @@ void RequestRouter::Tick() {
   changes_.Expire(now);
   cluster_.receipts().Tick();
   const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };
-  for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan))
-    Keep({std::move(request), now + kKeepMs});
+  for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan)) {
+    const bool passes_on = IsForDeletedStream(request);
+    Keep({.request = std::move(request),
+          .until = now + kKeepMs,
+          .is_own = passes_on,
+          .is_in_doubt = passes_on});
+  }
   std::erase_if(system_waits_, [&](SystemWait& wait) {
     const MetaView meta = cluster_.shared_meta().view();
     if (ledger.IsAnswered(wait.key) || cluster_.meta().transfer().WasPerformed(wait.key) ||
@@ -500,9 +505,7 @@ void RequestRouter::Retry() {
     if (!Dispatch(kept)) Keep(std::move(kept));
   }
   cluster_.performed().Retry();
-  if (heard_.empty() || now < heard_swept_at_ + kKeepMs) return;
-  heard_swept_at_ = now;
-  std::erase_if(heard_, [&](const auto& one) { return one.second.until <= now; });
+  copies_.Expire(now);
 }
 
 // A note travels on another connection than the client's subscription to the reply, and can

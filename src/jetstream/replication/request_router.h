@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <vector>
 
 #include "jetstream/api/api.h"
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/replication/recent_changes.h"
+#include "jetstream/replication/request_copies.h"
 #include "jetstream/replication/request_ledger.h"
 
 namespace martlet::jetstream {
@@ -32,21 +32,20 @@ class Strand;
 /// them only if a second time does no harm, and else says that JetStream was unavailable.
 ///
 /// Every server watches each request about a stream until its receipt. So if the stream is deleted,
-/// whichever server leads the meta group by then says "not found" to those that have none.
+/// whichever server leads the meta group by then says "not found" to those that have none. It may
+/// have started since, so the others pass on what is still without a receipt after kKeepMs.
 ///
 /// All stream shards hear each request too, and one decides: see ShardOf().
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine.
 /// Bound:     kKeptBytesMax of requests wait for a leader; more get
-///            an error. kHeardMax hashes and kRecentBytesMax of requests are remembered.
+///            an error. kRecentBytesMax of requests are remembered.
 class RequestRouter {
  public:
   static constexpr uint64_t kKeepMs = 1500;
   static constexpr uint64_t kReplyInterestMs = 500;
   static constexpr size_t kKeptBytesMax = size_t{16} << 20;
-  static constexpr uint64_t kNewAccountMs = 5000;
-  static constexpr size_t kHeardMax = 65536;
   static constexpr size_t kRecentBytesMax = size_t{4} << 20;
 
   explicit RequestRouter(Cluster& cluster) : cluster_(cluster) {}
@@ -104,10 +103,6 @@ class RequestRouter {
     bool expects_receipt = false;
     std::function<void(Strand&)> refuse;
   };
-  struct Heard {
-    uint64_t until = 0;
-    bool awaits_own_copy = false;
-  };
 
   /// Whether the meta leader decides about it.
   bool IsForMeta(const Account& account, const RequestTarget& target) const;
@@ -141,6 +136,7 @@ class RequestRouter {
   void ForgetRecent(uint64_t up_to);
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
              const Incoming& message, uint64_t wait_ms = 0);
+  bool IsForDeletedStream(const note::Request& request) const;
   bool IsOrphan(const RequestLedger::Watched& watched) const;
   /// Whether it may be the late copy of a creation, from before a deletion or an update.
   bool MayBeOutdated(const Account& account, const Context& turn, const Incoming& message) const;
@@ -160,9 +156,7 @@ class RequestRouter {
   MetaRequests::Term meta_term_;
   uint64_t away_from_ = UINT64_MAX;  // unless it is current with the meta group again before
   uint64_t was_away_until_ = 0;
-  std::map<uint64_t, Heard> heard_;  // by a hash of the request
-  uint64_t heard_swept_at_ = 0;
-  uint64_t heard_is_full_until_ = 0;
+  RequestCopies copies_;
 };
 
 note::Request CopyOf(const Account& account, const Incoming& message);

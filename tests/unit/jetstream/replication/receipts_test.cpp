@@ -185,6 +185,23 @@ TEST(Receipts, ASuccessorDoesNotRepeatADeletionThatTheMetaLeaderHasForgotten) {
   EXPECT_EQ(world.Ask("S", "x").Number("seq"), 2);
 }
 
+TEST(Receipts, FollowersPassOnARequestForADeletedStreamThatTheMetaLeaderHasMissed) {
+  ReceiptWorld world(3);
+  const size_t meta = world.Leader(true);
+  EXPECT_TRUE(world.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+  Codes codes;
+  world.Listen(meta, "inbox",
+               [&](const auto& reply) { codes.push_back(reply->Number("err_code")); });
+  world.Pass(100);
+  for (const size_t follower : {(meta + 1) % 3, (meta + 2) % 3}) {
+    ClusterWorld::Server& server = world.servers[follower];
+    server.cluster().router().Route(*server.engine().FindAccount("$G"),
+                                    {.subject = "$JS.API.STREAM.PURGE.S", .reply = "inbox"}, {});
+  }
+  world.Pass(4000);
+  EXPECT_EQ(codes, Codes{10059});
+}
+
 TEST(Receipts, ARequestBesideTheDeletionOfItsStreamGetsOneAnswer) {
   for (const char* const operation : {"STREAM.INFO.S", "STREAM.UPDATE.S"}) {
     for (uint64_t ms = 0; ms < 60; ms += 6) {
