@@ -53,6 +53,18 @@ class RecentChanges {
     for (RecentKeys* const keys : {&created_, &updated_, &deleted_}) keys->Expire(now);
   }
 
+  /// An upgrade in place keeps the routes, with the old requests that they hold back.
+  void Export(handover::Writer& out, uint64_t now) const {
+    deleted_.Export(out, now);
+    updated_.Export(out, now);
+    out.Number(std::max(incomplete_until_, now) - now);
+  }
+  void Import(handover::Reader& in, uint64_t now) {
+    deleted_.Import(in, now);
+    updated_.Import(in, now);
+    incomplete_until_ = std::max(incomplete_until_, now + std::min(in.Number(), kKeptMs));
+  }
+
  private:
   static uint64_t KeyOf(const Name& name) {
     return base::HashBytes(name.consumer,

@@ -1,12 +1,15 @@
 // A table that forgets. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <utility>
 
 #include <absl/container/flat_hash_map.h>
+
+#include "handover/fields.h"
 
 namespace martlet::jetstream {
 
@@ -20,13 +23,7 @@ class RecentKeys {
   explicit RecentKeys(uint64_t kept_ms) : kept_ms_(kept_ms) {}
 
   /// The number of a new key is 0.
-  int32_t& Touch(uint64_t key, uint64_t now) {
-    if (touches_.size() >= kTouchesMax) ForgetOldest();
-    touches_.emplace_back(now + kept_ms_, key);
-    Entry& entry = entries_[key];
-    ++entry.touches;
-    return entry.number;
-  }
+  int32_t& Touch(uint64_t key, uint64_t now) { return KeepUntil(key, now + kept_ms_); }
   /// Null: it is unknown.
   const int32_t* Find(uint64_t key) const {
     const auto found = entries_.find(key);
@@ -38,12 +35,36 @@ class RecentKeys {
     if (entries_.size() < entries_.capacity() / 8) entries_.rehash(0);
   }
 
+  void Export(handover::Writer& out, uint64_t now) const {
+    const handover::Writer::Group all(out);
+    for (const auto& [end, key] : touches_) {
+      if (end <= now) continue;
+      out.Number(key);
+      out.Number(end - now);
+      out.Signed(entries_.at(key).number);
+    }
+  }
+  void Import(handover::Reader& in, uint64_t now) {
+    for (handover::Reader all = in.Group(); all.more();) {
+      const uint64_t key = all.Number();
+      const uint64_t left_ms = std::min(all.Number(), kept_ms_);
+      KeepUntil(key, now + left_ms) = static_cast<int32_t>(all.Signed());
+    }
+  }
+
  private:
   struct Entry {
     int32_t number = 0;
     uint32_t touches = 0;
   };
 
+  int32_t& KeepUntil(uint64_t key, uint64_t end) {
+    if (touches_.size() >= kTouchesMax) ForgetOldest();
+    touches_.emplace_back(end, key);
+    Entry& entry = entries_[key];
+    ++entry.touches;
+    return entry.number;
+  }
   void ForgetOldest() {
     const auto found = entries_.find(touches_.front().second);
     if (--found->second.touches == 0) entries_.erase(found);

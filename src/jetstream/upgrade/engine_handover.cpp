@@ -142,6 +142,12 @@ std::string EngineHandover::TakeState() {
     out.Text(strand.name);
     out.Text(TakeStateOf(*strand.stream, batch_bytes_left));
   });
+  if (engine_.cluster != nullptr) {
+    // Behind the fields of a stream without a name, which 0.2.0 ignores.
+    const handover::Writer::Group own(out);
+    for (int field = 0; field < 3; ++field) out.Text({});
+    engine_.cluster->router().changes().Export(out, engine_.timers.now());
+  }
   return out.bytes();
 }
 
@@ -159,7 +165,12 @@ void EngineHandover::SetState(std::string state) {
     handover::Reader one = in.Group();
     const std::string_view account = one.Text();
     const std::string_view name = one.Text();
-    waiting_[{account, name}] = one.Text();
+    const std::string_view of_stream = one.Text();
+    if (!name.empty()) {
+      waiting_[{account, name}] = of_stream;
+    } else if (engine_.cluster != nullptr) {
+      engine_.cluster->router().changes().Import(one, engine_.timers.now());
+    }
   }
   Report(failure.reason);
   engine_.strands->ForEach([&](Strand& strand) {

@@ -169,6 +169,24 @@ TEST(Receipts, ALateCopyOfACreationDoesNotReviveWhatWasDeleted) {
   }
 }
 
+TEST(Receipts, RecentChangesLastThroughAnUpgradeForTheRestOfTheirTime) {
+  ReceiptWorld old(1);
+  EXPECT_TRUE(old.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+  old.Pass(10'000);
+  Cluster& before = old.servers[0].cluster();
+  before.router().changes().OnUpdated({"$G", "T", "c"}, "last", before.engine().timers.now());
+  ReceiptWorld next(2);
+  next.servers[0].engine().handover().SetState(old.servers[0].engine().handover().TakeState());
+  Cluster& after = next.servers[0].cluster();
+  RecentChanges& changes = after.router().changes();
+  EXPECT_TRUE(changes.WasDeleted({"$G", "S"}));
+  EXPECT_FALSE(changes.MayBeDeleted({"$G", "T"}, after.engine().timers.now()));
+  changes.Expire(after.engine().timers.now() + RecentChanges::kKeptMs - 5000);
+  EXPECT_FALSE(changes.WasDeleted({"$G", "S"}));
+  EXPECT_TRUE(changes.WasUpdatedByAnother({"$G", "T", "c"}, "earlier"));
+  EXPECT_FALSE(changes.WasUpdatedByAnother({"$G", "T", "c"}, "last"));
+}
+
 TEST(Receipts, ASuccessorDoesNotRepeatADeletionThatTheMetaLeaderHasForgotten) {
   ReceiptWorld world(2);
   const size_t meta = world.Leader(true);
