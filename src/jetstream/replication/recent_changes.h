@@ -25,7 +25,7 @@ class RecentChanges {
 
   /// Requests from before `fence` were meant for an earlier stream of that name.
   void OnCreated(const Name& name, uint64_t fence, uint64_t now) {
-    created_.Touch(KeyOf(name), now) = static_cast<int32_t>(std::min<uint64_t>(fence, INT32_MAX));
+    created_.Touch(KeyOf(name), now) = Narrow(fence);
   }
   /// None: the stream is not new.
   std::optional<uint64_t> FenceOf(const Name& name) const {
@@ -53,22 +53,30 @@ class RecentChanges {
     for (RecentKeys* const keys : {&created_, &updated_, &deleted_}) keys->Expire(now);
   }
 
-  /// An upgrade in place keeps the routes, with the old requests that they hold back.
-  void Export(handover::Writer& out, uint64_t now) const {
+  /// An upgrade in place keeps the routes, with the old requests that they hold back. The next
+  /// binary must compute the same keys.
+  void Export(handover::Writer& out, uint64_t now,
+              absl::FunctionRef<bool(int32_t)> is_awaited) const {
     deleted_.Export(out, now);
     updated_.Export(out, now);
     out.Number(std::max(incomplete_until_, now) - now);
+    created_.Export(out, now, is_awaited);
   }
-  void Import(handover::Reader& in, uint64_t now) {
+  /// The routes have forgotten which fences they owed, so a new one takes the place of those.
+  void Import(handover::Reader& in, uint64_t now, absl::FunctionRef<uint64_t()> make_fence) {
     deleted_.Import(in, now);
     updated_.Import(in, now);
     incomplete_until_ = std::max(incomplete_until_, now + std::min(in.Number(), kKeptMs));
+    if (handover::Reader(in).Group().more()) created_.Import(in, now, Narrow(make_fence()));
   }
 
  private:
   static uint64_t KeyOf(const Name& name) {
     return base::HashBytes(name.consumer,
                            base::HashBytes(name.stream, base::HashBytes(name.account, 0)));
+  }
+  static int32_t Narrow(uint64_t fence) {
+    return static_cast<int32_t>(std::min<uint64_t>(fence, INT32_MAX));
   }
   static int32_t HashOf(std::string_view request) {
     return static_cast<int32_t>(base::HashBytes(request, 0));

@@ -5,9 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include "handover/fields.h"
 
@@ -36,19 +38,24 @@ class RecentKeys {
   }
 
   void Export(handover::Writer& out, uint64_t now) const {
+    Export(out, now, [](int32_t) { return true; });
+  }
+  void Export(handover::Writer& out, uint64_t now, absl::FunctionRef<bool(int32_t)> selects) const {
     const handover::Writer::Group all(out);
     for (const auto& [end, key] : touches_) {
-      if (end <= now) continue;
+      const int32_t number = entries_.at(key).number;
+      if (end <= now || !selects(number)) continue;
       out.Number(key);
       out.Number(end - now);
-      out.Signed(entries_.at(key).number);
+      out.Signed(number);
     }
   }
-  void Import(handover::Reader& in, uint64_t now) {
+  /// With `number`, all keys get that one.
+  void Import(handover::Reader& in, uint64_t now, std::optional<int32_t> number = {}) {
     for (handover::Reader all = in.Group(); all.more();) {
       const uint64_t key = all.Number();
       const uint64_t left_ms = std::min(all.Number(), kept_ms_);
-      KeepUntil(key, now + left_ms) = static_cast<int32_t>(all.Signed());
+      KeepUntil(key, now + left_ms) = number.value_or(static_cast<int32_t>(all.Signed()));
     }
   }
 

@@ -146,7 +146,9 @@ std::string EngineHandover::TakeState() {
     // Behind the fields of a stream without a name, which 0.2.0 ignores.
     const handover::Writer::Group own(out);
     for (int field = 0; field < 3; ++field) out.Text({});
-    engine_.cluster->router().changes().Export(out, engine_.timers.now());
+    engine_.cluster->router().changes().Export(out, engine_.timers.now(), [this](int32_t fence) {
+      return !engine_.host.HasPassed(static_cast<uint64_t>(fence));
+    });
   }
   return out.bytes();
 }
@@ -169,7 +171,8 @@ void EngineHandover::SetState(std::string state) {
     if (!name.empty()) {
       waiting_[{account, name}] = of_stream;
     } else if (engine_.cluster != nullptr) {
-      engine_.cluster->router().changes().Import(one, engine_.timers.now());
+      engine_.cluster->router().changes().Import(one, engine_.timers.now(),
+                                                 [this] { return engine_.host.FenceRoutes(); });
     }
   }
   Report(failure.reason);
