@@ -165,6 +165,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   if (DeferForServers(request, config.replicas, answer)) return;
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
+  cluster.servers().AwaitUpgrades(stream);
   ApiError error = request.account.CheckRoomInCluster(stream.config);
   if (!error)
     error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
@@ -196,6 +197,7 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   ++stream.config_version;
   error = CheckConsumers(cluster, stream);
   if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
+    cluster.servers().AwaitUpgrades(stream);
     error = cluster.servers().MakePlacer().Place(stream);
   }
   if (!error) {

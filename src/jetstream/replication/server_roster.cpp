@@ -63,9 +63,17 @@ bool ServerRoster::HasPausedPeer() const {
   return std::ranges::any_of(Leaving(), [this](ServerId id) { return !IsOnline(id); });
 }
 
-Placer ServerRoster::MakePlacer() const {
+void ServerRoster::AwaitUpgrades(const Assignment& stream) const {
+  const auto fits = [&](const std::vector<ServerId>& returned) {
+    Assignment trial = stream;
+    return !MakePlacer({returned.begin(), returned.end()}).Place(trial);
+  };
+  if (const uint64_t now = engine_.timers.now(); now < awaits_upgrades_until_)
+    engine_.Await(awaits_upgrades_until_ - now, [&] { return fits({}) || !fits(Leaving()); });
+}
+
+Placer ServerRoster::MakePlacer(std::set<ServerId> online) const {
   const Settings& settings = engine_.settings;
-  std::set<ServerId> online;
   std::map<ServerId, Placer::Used> used;
   for (const ServerId id : Online()) {
     if (CanLead(id, 0)) online.insert(id);
@@ -126,6 +134,10 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   if (now.uptime_ms < before.uptime_ms) {
     cluster_.status().MarkOutdated();
     engine_.host.WantWork();
+  }
+  if (from != cluster_.self() && now.hands_over != before.hands_over) {
+    if (now.hands_over) awaits_upgrades_until_ = engine_.timers.now() + kUpgradeMs;
+    engine_.awaiting.WakeAll();
   }
   short_of_memory_.erase(from);
   if (from != cluster_.self() && now.memory_level >= base::MemoryLevel::kShort)

@@ -51,7 +51,11 @@ class ServerRoster {
   std::vector<ServerId> Leaving() const;
   /// Whether one of those has gone silent, as in an upgrade.
   bool HasPausedPeer() const;
-  Placer MakePlacer() const;
+  Placer MakePlacer() const { return MakePlacer({}); }
+  /// If the stream can only be placed with a server that has just begun to hand over, this suspends
+  /// the calling turn until that is back from its upgrade, but not beyond kUpgradeMs after its
+  /// start.
+  void AwaitUpgrades(const Assignment& stream) const;
 
   /// Only the first shard takes it, and shares it.
   void SetReachable(const std::vector<ServerId>& servers);
@@ -64,10 +68,15 @@ class ServerRoster {
   void CountRemoteUsage();
 
  private:
+  static constexpr uint64_t kUpgradeMs = 2000;
+
+  Placer MakePlacer(std::set<ServerId> online) const;
+
   Cluster& cluster_;
   EngineContext& engine_;
   std::map<ServerId, uint64_t> reachable_;  // since when
   std::map<ServerId, note::Status> statuses_;
+  uint64_t awaits_upgrades_until_ = 0;
   std::set<ServerId> short_of_memory_;
   std::set<std::string> remotely_used_;  // accounts
 };

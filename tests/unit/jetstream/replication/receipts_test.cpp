@@ -58,6 +58,20 @@ TEST(RequestLedger, AMissedReceiptKeepsEqualRequestsUnwatched) {
   }
 }
 
+TEST(RecentChanges, AnUpgradeRenewsOnlyTheFencesThatARouteStillOwes) {
+  RecentChanges old;
+  old.OnCreated({"A", "passed"}, 1, 0);
+  old.OnCreated({"A", "owed"}, 2, 0);
+  handover::Writer out;
+  old.Export(out, 0, [](int32_t fence) { return fence > 1; });
+  handover::Failure failure;
+  handover::Reader in(out.bytes(), failure);
+  RecentChanges next;
+  next.Import(in, 0, [] { return uint64_t{7}; });
+  EXPECT_EQ(next.FenceOf({"A", "passed"}), std::nullopt);
+  EXPECT_EQ(next.FenceOf({"A", "owed"}), 7U);
+}
+
 TEST(FetchLedger, ARecordThatComesFirstCountsUnlessItsRequestMayNeverCome) {
   FetchLedger ledger(0);
   const auto is_lost_after_early_record = [&](const char* consumer, uint64_t now) {
@@ -185,6 +199,24 @@ TEST(Receipts, RecentChangesLastThroughAnUpgradeForTheRestOfTheirTime) {
   EXPECT_FALSE(changes.WasDeleted({"$G", "S"}));
   EXPECT_TRUE(changes.WasUpdatedByAnother({"$G", "T", "c"}, "earlier"));
   EXPECT_FALSE(changes.WasUpdatedByAnother({"$G", "T", "c"}, "last"));
+}
+
+TEST(Receipts, ACreationWaitsBrieflyForAServerThatHandsOver) {
+  for (const bool returns : {true, false}) {
+    ReceiptWorld world(1);
+    const size_t meta = world.Leader(true);
+    world.servers[(meta + 1) % 3].Kill(false);
+    world.Pass(3000);
+    Cluster& needed = world.servers[(meta + 2) % 3].cluster();
+    needed.HandOver(true);
+    world.Pass(300);
+    const Codes& codes = world.Send(meta, "STREAM.CREATE.T", R"({"name":"T","num_replicas":3})");
+    world.Pass(300);
+    EXPECT_EQ(codes, Codes{});
+    needed.HandOver(!returns);
+    world.Pass(3000);
+    EXPECT_EQ(codes, Codes{returns ? 0U : 10005U});
+  }
 }
 
 TEST(Receipts, ASuccessorDoesNotRepeatADeletionThatTheMetaLeaderHasForgotten) {
