@@ -233,7 +233,7 @@ void Handshake::RegisterInbound(Link& link, const proto::RouteInfo& info) {
   core_.deadlines.Clear(link.id);
   core_.strangers.erase(link.id);
   remote->inbound.insert(link.id);
-  NoteStreams(link, *remote, info);
+  streams_.OnInfo(link, *remote, info);
   own_info_.Tell(link);
   gossip_.TellNewcomer(link);
   Register(link, info);
@@ -249,7 +249,7 @@ void Handshake::RegisterOutbound(Link& link, const proto::RouteInfo& info) {
   remote.is_up = core_.streams_changed = true;
   remote.wants_system_api = false;
   gossip_.Replace(remote, info.gateway_urls);
-  NoteStreams(link, remote, info);
+  streams_.OnInfo(link, remote, info);
   Register(link, info);
   // Members that are all refused would wake each other without end, so that waits for a link that
   // lasts.
@@ -280,7 +280,7 @@ void Handshake::Register(Link& link, const proto::RouteInfo& info) {
 void Handshake::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   Remote& remote = core_.remotes.at(link.cluster);
   if (!link.is_outbound) {
-    if (info.gateway_cmd == 0) NoteStreams(link, remote, info);
+    if (info.gateway_cmd == 0) streams_.OnInfo(link, remote, info);
     return;
   }
   if (info.gateway_cmd == proto::kGatewayGossip && !info.gateway.empty())
@@ -292,15 +292,8 @@ void Handshake::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
                          " from gateway " + Quoted(link.cluster));
   }
   gossip_.Replace(remote, info.gateway_urls);
-  NoteStreams(link, remote, info);
+  streams_.OnInfo(link, remote, info);
   gossip_.Announce(remote);
-}
-
-// The server that gets this one's messages counts. Until there is one, any Martlet there does.
-void Handshake::NoteStreams(const Link& link, Remote& remote, const proto::RouteInfo& info) {
-  if (!link.is_outbound && (remote.is_up || !link.is_martlet)) return;
-  core_.streams_changed |=
-      std::exchange(remote.has_martlet_streams, info.martlet_jetstream) != info.martlet_jetstream;
 }
 
 }  // namespace martlet::gateway

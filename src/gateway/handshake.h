@@ -44,7 +44,6 @@ class Handshake {
   void RegisterOutbound(Link& link, const proto::RouteInfo& info);
   void Register(Link& link, const proto::RouteInfo& info);
   void OnLaterInfo(Link& link, const proto::RouteInfo& info);
-  void NoteStreams(const Link& link, Remote& remote, const proto::RouteInfo& info);
 
   Core& core_;
   OwnInfo& own_info_;

@@ -6,6 +6,7 @@
 #include <martlet/version.h>
 
 #include "cluster/route_url.h"
+#include "gateway/stream_sharing.h"
 #include "proto/route_info.h"
 
 namespace martlet::gateway {
@@ -40,6 +41,7 @@ std::string OwnInfo::Line() const {
   info.martlet_version = kVersion;
   info.martlet_passes_on = true;
   info.martlet_jetstream = core_.has_streams();
+  info.martlet_jetstreams = ClustersWithStreams(core_);
   std::string line;
   proto::WriteRouteInfo(info, line);
   return line.erase(line.rfind(' '), 1);  // only routes have a blank at the end

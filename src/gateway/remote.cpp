@@ -71,6 +71,8 @@ void Remote::Export(handover::Writer& out) const {
                           has_martlet_streams, wants_system_api}) {
     out.Flag(flag);
   }
+  out.Number(size_with_streams);
+  out.Number(own_size_with_streams);
 }
 
 void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
@@ -84,6 +86,8 @@ void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
                            &has_martlet_streams, &wants_system_api}) {
     *flag = fields.Flag();
   }
+  size_with_streams = fields.Number();
+  own_size_with_streams = fields.Number();
 }
 
 }  // namespace martlet::gateway

@@ -26,7 +26,9 @@ void Gateways::State::Begin(uint64_t now_ms, Actions& out) {
 void Gateways::State::End() {
   if (phase_ != Phase::kRunning) return;
   dialer_.OnTimer();
-  if (std::exchange(core_.streams_changed, false)) streams_.Update();
+  if (!std::exchange(core_.streams_changed, false)) return;
+  streams_.Update();
+  own_info_.Update();
 }
 
 void Gateways::State::Start() {
@@ -148,6 +150,7 @@ void Gateways::State::Reload(Settings settings) {
     if (remote.is_configured || drops_unknown) Remove(remote);
   }
   Configure(before.options);
+  streams_.OnReload();
   handshake_.CheckAgain(before.options);
   if (!options.alternate_password.empty() &&
       (options.password != before.options.password || options.remotes != before.options.remotes)) {

@@ -1,14 +1,68 @@
 #include "gateway/stream_sharing.h"
 
+#include <algorithm>
 #include <utility>
 
+#include <absl/strings/numbers.h>
+
+#include "base/hash.h"
+
 namespace martlet::gateway {
+namespace {
+
+std::string PrefixOfCluster(const std::string& name) {
+  return base::Hexadecimal(base::HashBytes(name, 0)) + ":";
+}
+
+uint64_t SizeWithStreams(const proto::RouteInfo& info, const std::string& name) {
+  const std::string prefix = PrefixOfCluster(name);
+  for (const std::string& entry : info.martlet_jetstreams) {
+    uint64_t size = 0;
+    if (entry.starts_with(prefix) && absl::SimpleAtoi(entry.substr(prefix.size()), &size))
+      return size;
+  }
+  return 0;
+}
+
+}  // namespace
+
+std::vector<std::string> ClustersWithStreams(const Core& core) {
+  constexpr size_t kEntriesMax = 64;
+  std::vector<std::string> entries;
+  for (const auto& [name, remote] : core.remotes) {
+    if (remote.size_with_streams > 1 && entries.size() < kEntriesMax)
+      entries.push_back(PrefixOfCluster(name) + std::to_string(remote.size_with_streams));
+  }
+  return entries;
+}
+
+void StreamSharing::OnInfo(const Link& link, Remote& remote, const proto::RouteInfo& info) {
+  const auto set = [this](auto& field, auto value) {
+    core_.streams_changed |= std::exchange(field, value) != value;
+  };
+  if (const uint64_t size = info.gateway_urls.size(); size >= remote.size_with_streams)
+    set(remote.size_with_streams, info.martlet_jetstream ? size : 0);
+  if (link.is_outbound)
+    set(remote.own_size_with_streams, SizeWithStreams(info, core_.options().name));
+  // The server that gets this one's messages counts. Until there is one, any Martlet there does.
+  if (link.is_outbound || (!remote.is_up && link.is_martlet))
+    set(remote.has_martlet_streams, info.martlet_jetstream);
+}
+
+void StreamSharing::OnReload() {
+  for (auto& [name, remote] : core_.remotes) {
+    if (!remote.has_martlet_streams) remote.size_with_streams = 0;
+  }
+  core_.streams_changed = true;
+}
 
 StreamSharing::Known StreamSharing::Survey() const {
   Known known = {.own = core_.has_streams()};
   bool foreign = core_.neighbours.relays_streams;
   for (const auto& [name, remote] : core_.remotes) {
-    if (remote.has_martlet_streams) {
+    known.may_own |=
+        remote.is_up && core_.neighbours.members.size() + 1 < remote.own_size_with_streams;
+    if (remote.has_martlet_streams || (remote.size_with_streams > 0 && !remote.wants_system_api)) {
       ++known.others;
     } else if (remote.wants_system_api) {
       foreign = true;
@@ -16,12 +70,15 @@ StreamSharing::Known StreamSharing::Survey() const {
     }
   }
   if (foreign) ++known.others;
+  known.may_own &= !core_.neighbours.relays_streams;
+  known.relays &= !known.may_own;
   return known;
 }
 
 StreamTerms StreamSharing::TermsOf(const Link& link, const Known& known) const {
   // A Martlet that has dialled decides for itself.
   if (known.own) return {.shares_plain = !link.is_outbound && link.is_martlet, .has_domain = true};
+  if (known.may_own && link.is_outbound) return {.shares_plain = false, .has_domain = false};
   const bool is_one_of_several =
       link.is_outbound && known.others > 1 && core_.remotes.at(link.cluster).has_martlet_streams;
   return {.shares_plain = !is_one_of_several, .has_domain = false};

@@ -97,6 +97,8 @@ struct RouteInfo {
   bool gateway_iom = false;               // it announces all interest
   /// Not in the reference: the sender's cluster has a JetStream of its own.
   bool martlet_jetstream = false;
+  /// Not in the reference: other clusters that have had one; see gateway/stream_sharing.h.
+  std::vector<std::string> martlet_jetstreams;
   /// Not in the reference: the sender takes queue messages whose first member has left.
   bool martlet_passes_on = false;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;

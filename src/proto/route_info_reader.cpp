@@ -86,6 +86,7 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"gateway_iom", kInfo, &RouteInfo::gateway_iom},
     {"martlet_passes_on", kInfo, &RouteInfo::martlet_passes_on},
     {"martlet_jetstream", kInfo, &RouteInfo::martlet_jetstream},
+    {"martlet_jetstreams", kInfo, &RouteInfo::martlet_jetstreams},
     {"client_id", kInfo, IntField<RouteInfo>{&RouteInfo::client_id, kInt}},
     {"leafnode_urls", kInfo, &RouteInfo::leafnode_urls},
     {"martlet_checks", kInfo, IntField<RouteInfo>{&RouteInfo::martlet_checks, kInt}},

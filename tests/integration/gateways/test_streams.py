@@ -1,6 +1,7 @@
 """Each region has its own JetStream, which the others reach by its name. Some cases also run with nats-server."""
 import json
 import os
+import socket
 import time
 import uuid
 
@@ -21,7 +22,9 @@ from region_streams import (
     status_of,
     with_streams,
 )
-from superclusters import mixes
+from superclusters import mixes, trusted_authority
+from tls_peers import context, read_line
+from tls_pki import Cert
 from upgrades import upgrade
 
 replicated = pytest.mark.skipif("MARTLET_WITHOUT_REPLICATION" in os.environ, reason="built without replication")
@@ -283,6 +286,25 @@ def test_a_region_without_streams_does_not_guess_between_two(stage, mix):
     assert Visitor(east, "west").names() == []
     Visitor(east, "west").add_stream("W", "w")
     assert Visitor(west).names() == ["W"]
+
+
+def test_a_member_that_starts_alone_does_not_turn_to_another_jetstream(stage):
+    world = stage.supercluster("MM-M", tls=True, each=lambda name: {"top": only_in("east1", "west1")(name)})
+    (holder, member), (west,) = world.regions
+
+    def west_remembers():
+        tls = context(Cert(trusted_authority()))
+        with tls.wrap_socket(socket.create_connection(("127.0.0.1", west.gateway_port), 30)) as sock:
+            return b"martlet_jetstreams" in read_line(sock)
+
+    Visitor(member, "east").add_stream("S", "s")
+    wait_for(west_remembers, "that the other region knows of this JetStream")
+    holder.end()
+    stage.replace(member, "M")
+    assert Visitor(member, "west").names() == []
+    assert status_of(Visitor(member).ask("$JS.API.STREAM.CREATE.S", {"name": "S"})) == "503"
+    world.heal()
+    assert Visitor(member).names() == ["S"]
 
 
 def test_a_pull_that_comes_before_its_consumer_is_served(stage):

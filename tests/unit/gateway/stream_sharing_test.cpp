@@ -54,6 +54,47 @@ TEST(StreamSharing, OnlyASingleJetStreamIsUsedWithoutADomainEvenIfAnotherIsDown)
   EXPECT_FALSE(SharesPlain(script, first));
 }
 
+proto::RouteInfo PairOf(const std::string& name, bool has_streams) {
+  proto::RouteInfo info = MartletOf(name, has_streams);
+  info.gateway_urls.emplace_back("10.0.1.2:7222");
+  return info;
+}
+
+TEST(StreamSharing, AMemberThatStartsAloneIsRemindedOfItsClustersJetStream) {
+  Settings settings = Plain();
+  settings.options.name = "B";
+  settings.server_name = "b1";
+  settings.has_store = true;
+  Script other(settings);
+  other.End(other.Inbound(PairOf("A", true)));
+  other.Upgrade();
+  other.Inbound(MartletOf("A", false));
+  const auto greeting = [&] { return Script::Read(other.LastHeard(other.Accept())); };
+
+  Script script(WithTwoClusters());
+  const LinkId link = script.Outbound(greeting());
+  EXPECT_FALSE(SharesPlain(script, link));
+  script.Upgrade();
+  EXPECT_FALSE(SharesPlain(script, link));
+  script.Meet({{{.route = 90}}});  // all are there, and none has a store any more
+  EXPECT_TRUE(SharesPlain(script, link));
+  script.Meet({});
+  EXPECT_FALSE(SharesPlain(script, link));
+  other.Reload(settings);
+  script.Give(cluster::InfoCame{link, greeting()});
+  EXPECT_TRUE(SharesPlain(script, link));
+}
+
+TEST(StreamSharing, AJetStreamCountsUntilAllMembersOfItsClusterDenyIt) {
+  Script script(WithTwoClusters());
+  const LinkId first = script.Outbound(MartletOf("B", true));
+  const LinkId second = script.Outbound(PairOf("C", true));
+  script.Give(cluster::InfoCame{second, MartletOf("C", false)});
+  EXPECT_FALSE(SharesPlain(script, first));
+  script.Give(cluster::InfoCame{second, PairOf("C", false)});
+  EXPECT_TRUE(SharesPlain(script, first));
+}
+
 TEST(StreamSharing, RequestsAreRelayedWhileNatsServersWantThem) {
   Script script(WithTwoClusters());
   const LinkId martlet = script.Outbound(MartletOf("B", true));
