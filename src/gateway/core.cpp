@@ -18,7 +18,7 @@ std::string Printable(std::string_view text) {
 }
 
 bool Core::has_streams() const {
-  return !neighbours.relays_streams && (settings.has_store || has_met_store);
+  return !neighbours.relays_streams && (settings.has_store || !members_with_stores.empty());
 }
 
 Link* Core::FindOpen(LinkId id) {

@@ -36,9 +36,9 @@ struct Core {
 
   Settings settings;
   cluster::Neighbourhood neighbours;
-  /// A member has had a store. While that is away, its streams must not be sought in other
-  /// clusters.
-  bool has_met_store = false;
+  /// By name, until they return without one. While they are away, their streams must not be sought
+  /// in other clusters. An empty name stands for unknown ones, and stays.
+  std::set<std::string> members_with_stores;
   std::map<LinkId, Link> links;
   std::map<std::string, Remote> remotes;
   std::set<std::string> removed;      // by a reload

@@ -69,8 +69,7 @@ void Gateways::State::On(const cluster::Accepted& event) {
 void Gateways::State::On(const cluster::Neighbourhood& event) {
   if (event == core_.neighbours) return;
   const cluster::Neighbourhood before = std::exchange(core_.neighbours, event);
-  core_.has_met_store |=
-      std::ranges::any_of(event.members, &cluster::Neighbourhood::Member::has_store);
+  streams_.OnNeighbours();
   if (phase_ != Phase::kRunning) return;
   own_info_.Update();
   gossip_.TellNewRoutes(before);
@@ -150,7 +149,7 @@ void Gateways::State::Reload(Settings settings) {
     if (remote.is_configured || drops_unknown) Remove(remote);
   }
   Configure(before.options);
-  streams_.OnReload();
+  streams_.OnReload(before.options);
   handshake_.CheckAgain(before.options);
   if (!options.alternate_password.empty() &&
       (options.password != before.options.password || options.remotes != before.options.remotes)) {
@@ -215,16 +214,19 @@ void Gateways::State::Export(uint64_t now_ms, handover::Writer& out) const {
   const handover::Writer::Group group(out);
   out.Number(now_ms);
   own_info_.Export(out);
-  out.Flag(core_.has_met_store);
+  out.Flag(!core_.members_with_stores.empty());
   out.Texts({core_.removed.begin(), core_.removed.end()});
   {
     const handover::Writer::Group remotes(out);
     for (const auto& [name, remote] : core_.remotes) remote.Export(out);
   }
-  const handover::Writer::Group links(out);
-  for (const auto& [id, link] : core_.links) {
-    if (link.up()) link.Export(out);
+  {
+    const handover::Writer::Group links(out);
+    for (const auto& [id, link] : core_.links) {
+      if (link.up()) link.Export(out);
+    }
   }
+  out.Texts({core_.members_with_stores.begin(), core_.members_with_stores.end()});
 }
 
 void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
@@ -233,7 +235,7 @@ void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
   core_.now_ms = now_ms;
   const cluster::TimeShift times(fields.Number(), now_ms);
   own_info_.Import(fields);
-  core_.has_met_store = fields.Flag();
+  const bool has_met_store = fields.Flag();
   for (std::string& name : fields.Texts()) core_.removed.insert(std::move(name));
   for (handover::Reader remotes = fields.Group(); remotes.more();) {
     Remote remote;
@@ -257,6 +259,8 @@ void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
       remote->is_dormant = false;
     }
   }
+  for (std::string& name : fields.Texts()) core_.members_with_stores.insert(std::move(name));
+  if (has_met_store && core_.members_with_stores.empty()) core_.members_with_stores.emplace();
 }
 
 }  // namespace martlet::gateway

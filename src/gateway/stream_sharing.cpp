@@ -1,6 +1,7 @@
 #include "gateway/stream_sharing.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <absl/strings/numbers.h>
@@ -49,11 +50,27 @@ void StreamSharing::OnInfo(const Link& link, Remote& remote, const proto::RouteI
     set(remote.has_martlet_streams, info.martlet_jetstream);
 }
 
-void StreamSharing::OnReload() {
-  for (auto& [name, remote] : core_.remotes) {
-    if (!remote.has_martlet_streams) remote.size_with_streams = 0;
+void StreamSharing::OnReload(const GatewayOptions& before) {
+  for (const RemoteGatewayOptions& listed : core_.options().remotes) {
+    const auto old = std::ranges::find(before.remotes, listed.name, &RemoteGatewayOptions::name);
+    Remote* const remote = core_.FindRemote(listed.name);
+    if (remote == nullptr || remote->has_martlet_streams || old == before.remotes.end() ||
+        listed.urls.size() >= old->urls.size())
+      continue;
+    remote->size_with_streams = 0;
+    core_.streams_changed = true;
   }
-  core_.streams_changed = true;
+}
+
+void StreamSharing::OnNeighbours() {
+  constexpr size_t kNamesMax = 1024;
+  std::set<std::string>& names = core_.members_with_stores;
+  for (const auto& member : core_.neighbours.members) {
+    if (!member.has_store && !member.name.empty()) names.erase(member.name);
+  }
+  for (const auto& member : core_.neighbours.members) {
+    if (member.has_store) names.insert(names.size() < kNamesMax ? member.name : "");
+  }
 }
 
 StreamSharing::Known StreamSharing::Survey() const {

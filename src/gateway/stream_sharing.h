@@ -25,8 +25,10 @@ class StreamSharing {
   /// REQUIRES: the link has its remote.
   StreamTerms TermsOf(const Link& link) const { return TermsOf(link, Survey()); }
   void OnInfo(const Link& link, Remote& remote, const proto::RouteInfo& info);
-  /// Forgets the JetStream of clusters that deny it, however few members they have now.
-  void OnReload();
+  /// A cluster that denies its JetStream is believed once the configuration lists fewer of its
+  /// URLs.
+  void OnReload(const GatewayOptions& before);
+  void OnNeighbours();
   /// Tells the links and the first shard of changes.
   void Update();
 

@@ -61,7 +61,7 @@ proto::RouteInfo PairOf(const std::string& name, bool has_streams) {
 }
 
 TEST(StreamSharing, AMemberThatStartsAloneIsRemindedOfItsClustersJetStream) {
-  Settings settings = Plain();
+  Settings settings = Listing("A", {"nats://10.0.1.1:7222", "nats://10.0.1.2:7222"});
   settings.options.name = "B";
   settings.server_name = "b1";
   settings.has_store = true;
@@ -82,6 +82,21 @@ TEST(StreamSharing, AMemberThatStartsAloneIsRemindedOfItsClustersJetStream) {
   EXPECT_FALSE(SharesPlain(script, link));
   other.Reload(settings);
   script.Give(cluster::InfoCame{link, greeting()});
+  EXPECT_FALSE(SharesPlain(script, link));
+  settings.options.remotes.front().urls.pop_back();
+  other.Reload(settings);
+  script.Give(cluster::InfoCame{link, greeting()});
+  EXPECT_TRUE(SharesPlain(script, link));
+}
+
+TEST(StreamSharing, AStoreCountsUntilItsMemberReturnsWithoutIt) {
+  Script script(WithTwoClusters());
+  const LinkId link = script.Outbound(MartletOf("B", true));
+  script.Meet({{{.route = 90, .name = "a2", .has_store = true}}});
+  script.Meet({{{.route = 91, .name = "a3"}}});
+  script.Upgrade();
+  EXPECT_FALSE(SharesPlain(script, link));
+  script.Meet({{{.route = 92, .name = "a2"}}});
   EXPECT_TRUE(SharesPlain(script, link));
 }
 
