@@ -183,6 +183,23 @@ def test_a_disk_that_others_have_filled_can_be_purged(on_mount, tmp_path):
         wait_for(lambda: client.ask("$JS.API.STREAM.PURGE.S").get("success"), one.log)
 
 
+def test_a_start_on_a_full_disk_does_not_limit_the_store_for_good(on_mount, server, server_command, tmp_path):
+    holder = on_mount("-t tmpfs -o size=96m")
+    with Asker(holder.port) as client:
+        client.make_stream()  # by now it has made all its files
+    other = pathlib.Path(f"/proc/{holder.pid}/root{tmp_path}/other")
+    space = os.statvfs(other.parent)
+    other.write_bytes(bytes(space.f_bavail * space.f_frsize - (4 << 20)))
+    one = server("-js", "-sd", tmp_path / "second",
+                 command=["nsenter", f"--mount=/proc/{holder.pid}/ns/mnt", f"--wd={os.getcwd()}", *server_command])
+    with Asker(one.port) as client:
+        assert "error" not in client.ask("$JS.API.INFO")
+        other.unlink()
+        wait_for(lambda: "error" not in client.ask("$JS.API.STREAM.CREATE.S", b'{"name":"S"}'), one.log)
+        for _ in range(16):
+            wait_for(lambda: "error" not in client.ask("S", b"x" * 500_000), one.log)
+
+
 def test_the_journal_is_replayed_on_a_disk_that_others_have_filled(on_mount, server, server_command, tmp_path):
     one = on_mount("-t tmpfs -o size=48m")
     with Asker(one.port) as client:

@@ -74,9 +74,13 @@ JetStreamOptions Complete(JetStreamOptions options) {
         std::filesystem::space(there.empty() ? "." : there, error);
     // As in the reference, a file system that does not tell its size counts as a large one.
     constexpr uint64_t kUnknownBytes = uint64_t{1} << 40U;
-    options.max_store_bytes = static_cast<int64_t>(
-        error ? kUnknownBytes
-              : (space.available + BytesBelow(options.store_dir + "/martlet")) / 4 * 3);
+    // The limit lasts until the next start, so a disk that is full just now must not decide it.
+    // Streams refuse messages before a disk runs out, whatever their limit.
+    constexpr uint64_t kFullBelowBytes = uint64_t{32} << 20U;
+    const uint64_t usable = space.available < kFullBelowBytes
+                                ? space.capacity
+                                : space.available + BytesBelow(options.store_dir + "/martlet");
+    options.max_store_bytes = static_cast<int64_t>(error ? kUnknownBytes : usable / 4 * 3);
   }
   return options;
 }
