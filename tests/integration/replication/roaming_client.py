@@ -217,6 +217,14 @@ class RoamingClient:
         assert "error" not in answer, (operation, answer)
         return answer
 
+    def change_when_accepted(self, operation):
+        """Repeats it only after a refusal. ask() could return a slow refusal while its next attempt succeeds."""
+        def attempt():
+            answer = self.once(self.prefix + operation).json()
+            if "error" in answer:
+                raise Unanswered(f"{operation}: {answer}")
+        persist(attempt)
+
     def try_add_stream(self, name, replicas=3, **config):
         if not config.keys() & {"mirror", "sources", "subjects"}:
             config["subjects"] = [name + ".>"]

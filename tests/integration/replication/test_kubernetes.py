@@ -49,7 +49,7 @@ def test_five_pods_become_three_and_five_again(new_cluster):
     first.end()
     first.start()
     wait_for(lambda: all(one.get("/healthz").status == 200 for one in cluster.members[:2]), "the other probes")
-    wait_for(lambda: "error" not in app.try_api("STREAM.RESCUE.THREE"), "the rescue")
+    app.change_when_accepted("STREAM.RESCUE.THREE")
     cluster.wait_until_healthy()
     for name, replicas in {"ONE": 1, "TWO": 2}.items():
         assert app.add_stream(name, replicas)["state"]["messages"] == 0

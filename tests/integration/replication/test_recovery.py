@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from harness import wait_for
+from harness import PATIENCE_SECONDS, wait_for
 from replicated import Member, flip_byte
 from roaming_client import error_code
 
@@ -153,13 +153,14 @@ def test_the_last_server_is_rescued(new_cluster):
     sent = app.fill("S", 5)
     app.ack(*app.pull("S", "c", 2))
     cluster.lead_on("S", survivor)
-    assert error_code(cluster.system.try_api("META.RESCUE")) == 10224
+    refusals = cluster.system.send("$JS.API.META.RESCUE")
+    assert [error_code(cluster.system.answer(refusals, PATIENCE_SECONDS).json()) for _ in range(3)] == [10224] * 3
     assert error_code(app.try_api("STREAM.RESCUE.S")) == 10009
     for member in cluster.others(survivor):
         member.wipe()
-    wait_for(lambda: "error" not in cluster.system.try_api("META.RESCUE"), "the rescue of the meta group")
+    cluster.system.change_when_accepted("META.RESCUE")
     assert app.api("STREAM.NAMES")["streams"] == ["S"]
-    wait_for(lambda: "error" not in app.try_api("STREAM.RESCUE.S"), "the rescue of the stream")
+    app.change_when_accepted("STREAM.RESCUE.S")
     sent |= app.fill("S", 2)
     assert list(sent) == list(range(1, 8))
     assert app.pull("S", "c", 1)[0].sequence == 3
@@ -205,7 +206,7 @@ def test_the_removal_of_a_lost_majority_names_the_rescue(new_cluster):
         assert not is_advised()
         cluster.system.change("SERVER.REMOVE", peer=member.name)
     wait_for(is_advised, "the advice")
-    wait_for(lambda: "error" not in cluster.app.try_api("STREAM.RESCUE.S"), "the rescue")
+    cluster.app.change_when_accepted("STREAM.RESCUE.S")
     cluster.check_copies("S", sent)
 
 

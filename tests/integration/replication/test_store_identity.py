@@ -259,7 +259,7 @@ def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, 
         member.wipe()
         del sent["ONE"]
         member.start()
-        wait_for(lambda: "error" not in cluster.app.try_api("STREAM.DELETE.ONE"), "the end of the lost stream")
+        cluster.app.change_when_accepted("STREAM.DELETE.ONE")
     else:
         follow_advice(member)
     cluster.wait_until_healthy()
@@ -466,7 +466,7 @@ def test_the_minority_of_a_split_cluster_is_read_as_the_log_says(new_cluster):
                   accounts())
     for member in keeper, *new.running():
         member.wait_for_log("first needs $JS.API.META.RESCUE and $JS.API.STREAM.RESCUE.NAME")
-    wait_for(lambda: "error" not in old.system.try_api("META.RESCUE"), "the rescue of the meta group")
-    wait_for(lambda: "error" not in old.app.try_api("STREAM.RESCUE.S"), "the rescue of the stream")
+    old.system.change_when_accepted("META.RESCUE")
+    old.app.change_when_accepted("STREAM.RESCUE.S")
     for cluster in old, new:
         cluster.check_copy("S", sent[cluster])
