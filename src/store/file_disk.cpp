@@ -395,20 +395,33 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
       (root_->lock ? O_RDWR : O_RDONLY) | (mode != Mode::kExisting ? O_CREAT | O_TRUNC : 0);
   auto file = std::make_unique<OpenFile>(*this, path, flags);
   if (!file->Open(mode == Mode::kJournal && serves_)) return nullptr;
-  if (mode != Mode::kExisting && serves_ && KeepReserve(kReserve) && !has_start_reserve_)
-    has_start_reserve_ = KeepReserve(kStartReserve);
+  if (mode != Mode::kExisting && serves_ && KeepReserve(kReserve) &&
+      !std::exchange(has_start_reserve_, true)) {  // other fibers need not wait for it
+    has_start_reserve_ = KeepStartReserve();
+  }
   return file;
 }
 
 // Deleting messages takes space before it frees any. This file goes when others fill the disk.
-// Returns whether the file is there.
+// Returns whether the file is whole: a crash or a full disk may have left it short.
 bool FileDisk::KeepReserve(const char* name) {
   constexpr off_t kBytes = off_t{4} << 20;
-  if (!IsMissing(name)) return true;
+  struct stat status = {};
+  if (io_->Call([&] { return ::fstatat(directory_, name, &status, 0); }) == 0 &&
+      status.st_size >= kBytes) {
+    return true;
+  }
   if (FreeBytes() < 6 * kBytes) return false;
   FileCache::Entry file(cache_, name, O_WRONLY | O_CREAT);
   const FileCache::Use use(file);
   return io_->Call([&] { return ::fallocate(use.fd(), 0, 0, kBytes); }) == 0;
+}
+
+// It is needed after a power cut. A process that was killed may have left it unsynced.
+bool FileDisk::KeepStartReserve() {
+  if (!KeepReserve(kStartReserve)) return false;
+  const std::unique_ptr<File> file = Open(kStartReserve, Mode::kExisting);
+  return file != nullptr && file->Sync() && SyncDirectory(".");
 }
 
 bool FileDisk::IsMissing(const std::string& path) {

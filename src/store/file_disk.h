@@ -85,6 +85,7 @@ class FileDisk final : public Disk {
   FileDisk(std::shared_ptr<Root> root, unsigned shares);
 
   bool KeepReserve(const char* name);
+  bool KeepStartReserve();
   void SyncFiles();
   absl::Status CheckFormat(const std::string& root);
   /// The value passed to NoteImport(); 0: it was never called. Nothing: an error.

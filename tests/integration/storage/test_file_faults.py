@@ -16,9 +16,9 @@ from store_client import StoreClient
 def start(server, tmp_path):
     library = os.environ.get("MARTLET_FILE_FAULTS") or pytest.skip("no fault library (MARTLET_FILE_FAULTS)")
 
-    def with_faults(wait=True, **faults):
+    def with_faults(*flags, wait=True, **faults):
         env = {"FAULT_" + name.upper(): str(value) for name, value in {"root": tmp_path, **faults}.items()}
-        return server("-js", "-sd", tmp_path / "js", "-m", "-1", "--shards", "1", wait=wait,
+        return server("-js", "-sd", tmp_path / "js", "-m", "-1", "--shards", "1", *flags, wait=wait,
                       env={"LD_PRELOAD": library, **env})
 
     return with_faults
@@ -108,10 +108,21 @@ def test_new_names_are_synced_before_the_response(start):
             step()
             created, unsynced = set(), set()
             for call, path in calls(one):
-                if call == "create" and path not in created and not path.endswith(("reserve", "reached", ".sum")):
+                if call == "create" and path not in created and not path.endswith(("/reserve", "reached", ".sum")):
                     created.add(path)
                     unsynced.add(os.path.dirname(path))
                 elif call == "sync":
                     unsynced.discard(path)
             assert not unsynced
     assert sum(path.endswith(".log") for path in created) == 2
+
+
+def test_the_reserves_are_made_whole_and_that_of_a_start_is_synced(start, tmp_path):
+    start().end()
+    reserves = [tmp_path / "js/martlet" / name for name in ("reserve", "start-reserve")]
+    for path in reserves:
+        path.write_bytes(b"")  # as after a power cut
+    one = start("--io_backend", "epoll")  # the library does not see the syncs of a ring
+    fill(one)
+    assert [path.stat().st_size for path in reserves] == [4 << 20] * 2
+    assert any(call == "sync" and path.endswith("/start-reserve") for call, path in calls(one))
