@@ -31,12 +31,17 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
 
 // The meta group has gone on during the pause. A stream that it has deleted must not serve again.
 bool MayHaveMissedChanges(Cluster& cluster) {
-  constexpr uint64_t kTimeoutMs = 500;
+  constexpr uint64_t kTimeoutMs = 3000;
+  constexpr uint64_t kMinorityTimeoutMs = 500;  // a minority cannot have decided alone
   if (cluster.uptime_ms() >= kTimeoutMs || cluster.shared_meta().view().is_current) return false;
-  return std::ranges::any_of(cluster.servers().Reachable(), [&](ServerId server) {
+  size_t silent = 0;
+  for (const ServerId server : cluster.servers().Reachable()) {
     const note::Status* const status = cluster.servers().StatusOf(server);
-    return status == nullptr || status->meta_revision > cluster.state().revision();
-  });
+    if (status != nullptr && status->meta_revision > cluster.state().revision()) return true;
+    silent += status == nullptr ? 1 : 0;
+  }
+  return cluster.uptime_ms() < kMinorityTimeoutMs ? silent > 0
+                                                  : 2 * silent > cluster.state().servers().size();
 }
 
 }  // namespace

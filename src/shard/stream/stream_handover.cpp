@@ -110,14 +110,19 @@ bool StreamHandover::Advance() {
       return true;
     case Phase::kResuming:
       if (!agreement.all_loaded() ||
-          (port_.engine_ != nullptr && !port_.engine_->handover().is_ready() &&
-           port_.context_.timers.now() < entered_ms_ + kElectionMs)) {
+          (!IsEngineReady() && port_.context_.timers.now() < entered_ms_ + kElectionMs)) {
         return false;
       }
       Serve();
       return true;
   }
   return false;
+}
+
+// Without its routes, a member would take the others to be down and not ask what it has missed.
+bool StreamHandover::IsEngineReady() const {
+  return port_.engine_ == nullptr ||
+         ((port_.knows_routes_ || !port_.is_member()) && port_.engine_->handover().is_ready());
 }
 
 bool StreamHandover::AdvanceToClosed() {

@@ -118,6 +118,7 @@ class StreamHandover {
   /// Returns false if the phase has to wait.
   bool Advance();
   bool AdvanceToClosed();
+  bool IsEngineReady() const;
   void Enter(Phase phase);
   void Prepare();
   bool WriteMemory();

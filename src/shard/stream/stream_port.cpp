@@ -284,6 +284,7 @@ void StreamPort::Place(const cluster::PlaceStreams& place) {
 
 void StreamPort::SetRoutes(const cluster::StreamRoutes& routes) {
   routes_ = routes;
+  knows_routes_ = true;
   const std::vector<uint64_t> before = frames_.Servers();
   frames_.SetRoutes(routes.members);
   peers_.OnRoutes();

@@ -212,6 +212,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   RaftPeers peers_;
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
+  bool knows_routes_ = false;         // the control shard has sent them
   std::vector<std::string> cut_off_;  // also while there is no engine
   bool is_leaving_ = false;           // in lame duck mode
   bool is_stopping_ = false;

@@ -1,5 +1,6 @@
 """Streams while another member is paused in its upgrade for longer than an election takes."""
 import contextlib
+import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -67,7 +68,20 @@ def test_a_stream_with_two_replicas_only_waits(cluster, server_command, tmp_path
     assert sequences(client, queues) == list(range(2, 52))
 
 
-def test_a_stream_that_is_deleted_meanwhile_does_not_serve_again(cluster, server_command, tmp_path):
+def resume_before_the_others(cluster, paused, folder):
+    for member in cluster.others(paused):
+        member.signal(signal.SIGSTOP)
+    try:
+        (folder / "go").touch()
+        wait_for(lambda: "Upgraded from" in paused.log(), "the end of the pause")
+        time.sleep(0.7)  # longer than it waits for a silent minority
+    finally:
+        for member in cluster.others(paused):
+            member.signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize("others", ["prompt", "slow"])
+def test_a_stream_that_is_deleted_meanwhile_does_not_serve_again(cluster, server_command, tmp_path, others):
     cluster.app.add_stream("S", 1)
     paused = cluster.leader("S")
     client = cluster.client(next(member for member in cluster.members if member is not paused))
@@ -75,6 +89,8 @@ def test_a_stream_that_is_deleted_meanwhile_does_not_serve_again(cluster, server
         assert client.answer(client.send("$JS.API.STREAM.DELETE.S", ""), PATIENCE_SECONDS).json()["success"]
         info, publish = client.send("$JS.API.STREAM.INFO.S", ""), client.send("S.a", "late")
         assert client.answer(info, PATIENCE_SECONDS).json()["error"]["err_code"] == 10059
+        if others == "slow":
+            resume_before_the_others(cluster, paused, tmp_path)
     wait_for(lambda: paused.get("/healthz").status == 200 and paused.json("/jsz")["streams"] == 0, "the deletion")
     with pytest.raises(Unanswered):
         client.answer(info, 0.2)
