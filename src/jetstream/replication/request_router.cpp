@@ -428,9 +428,12 @@ bool RequestRouter::IsOrphan(const RequestLedger::Watched& watched) const {
   const RequestTarget target = TargetOf(ViewOf(*account, request));
   if (leader == RequestLedger::kAnyLeader && !IsForMeta(*account, target)) return false;
   const bool is_overdue = cluster_.engine().timers.now() >= since + kKeepMs;
-  // The leader of a deleted stream has not failed, so its receipt is worth waiting for.
+  // The leader of a deleted stream has not failed, so its receipt is worth waiting for. So is
+  // the meta leader's for its "not found", once the name is in use again.
   if (target.scope == Scope::kStream && changes_.WasDeleted({account->name(), target.name}) &&
-      !is_overdue && !cluster_.receipts().HasLast({request.account, std::string(target.name)}))
+      !is_overdue &&
+      (!IsForMeta(*account, target) ||
+       !cluster_.receipts().HasLast({request.account, std::string(target.name)})))
     return false;
   const Action action = Decide(*account, target, false).action;
   if (action == Action::kLeave) return is_overdue && IsForDeletedStream(request);
