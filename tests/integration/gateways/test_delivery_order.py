@@ -17,10 +17,10 @@ def test_the_next_leader_does_not_overtake_a_slow_gateway(stage, kind):
     east, (west,) = world.regions
     relays = {member.name: stage.relay(west.gateway_port) for member in east}
     (entry,) = world.relays["east", "west"]
-    entry.choose = lambda connection: (source := dialler_of(connection, east)) and relays[source.name]
     world.cut("east")
     for server in world.servers:
         server.wait_for_gateways()
+    entry.choose = lambda connection: (source := dialler_of(connection, east)) and relays[source.name]
     world.heal()
 
     owner, reader = Visitor(east[0]), Visitor(west, "east").ready()

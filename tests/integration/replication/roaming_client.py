@@ -218,10 +218,12 @@ class RoamingClient:
         return answer
 
     def change_when_accepted(self, operation):
-        """Repeats it only after a refusal. ask() could return a slow refusal while its next attempt succeeds."""
+        """Reads the answers to all attempts. ask() could return a slow refusal while its next attempt succeeds."""
+        reply = f"{self.inbox}.{next(self.numbers)}"
+
         def attempt():
-            answer = self.once(self.prefix + operation).json()
-            if "error" in answer:
+            self.publish(self.prefix + operation, reply=reply)
+            if "error" in (answer := self.answer(reply).json()):
                 raise Unanswered(f"{operation}: {answer}")
         persist(attempt)
 

@@ -226,6 +226,7 @@ def test_an_update_that_is_refused_as_offline_changes_nothing(three):
     config = three.app.info("S")["config"]
     three.leader("S").kill()
     wait_for(lambda: error_code(three.app.request("$JS.API.STREAM.INFO.S").json()) == 10118, "the stream is offline")
+    three.meta_leader()  # it may have been the same server
     assert error_code(three.app.request("$JS.API.STREAM.UPDATE.S", {**config, "max_msgs": 2}).json()) == 10118
     three.revive()
     three.app.add_stream("LATER")
