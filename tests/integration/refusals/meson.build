@@ -4,4 +4,5 @@ if sanitizer == 'none'
   test('host-refusals', python3, args: pytest + [files('test_host_refusals.py')],
     env: {'MARTLET_HOST_FAULTS': host_faults.full_path()}, depends: host_faults,
     suite: ['integration', 'heavy', 'rotated'])
+  shared_module('thread-stalls', 'thread_stalls.cpp')
 endif
