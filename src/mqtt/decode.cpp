@@ -175,8 +175,8 @@ Fault Decode(const Packet& packet, Version version, Publish& out) {
   FieldReader fields(packet.body);
   out.qos = QosOfFlags(packet.flags());
   out.retain = (packet.flags() & 1U) != 0;
-  if (out.qos == 3 || (out.qos == 0 && (packet.flags() & 8U) != 0))
-    return Malformed("invalid flags");
+  out.is_duplicate = (packet.flags() & 8U) != 0;
+  if (out.qos == 3 || (out.qos == 0 && out.is_duplicate)) return Malformed("invalid flags");
   out.topic = fields.Binary();
   if (out.qos > 0) out.packet_id = fields.Short();
   if (!fields.ok()) return kBadFields;

@@ -13,6 +13,7 @@ namespace martlet::mqtt {
 struct Publish {
   uint8_t qos = 0;
   bool retain = false;
+  bool is_duplicate = false;
   uint16_t packet_id = 0;
   uint16_t topic_alias = 0;  // 0: none
   std::string_view topic;    // not checked yet: see TopicToSubject()

@@ -5,6 +5,7 @@ mqtt_sources = files(
   'headers.cpp',
   'packet_reader.cpp',
   'properties.cpp',
+  'repeated_publishes.cpp',
   'session_log.cpp',
   'session_record.cpp',
   'sparkplug.cpp',

@@ -1,6 +1,7 @@
 #include "mqtt/session_record.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include <absl/strings/escaping.h>
@@ -91,6 +92,16 @@ void WriteSplitLifetime(const SessionRecord& record, json::Writer& json) {
   json.EndObject();
 }
 
+void WriteRepeated(const RepeatedPublishes& repeated, json::Writer& json) {
+  json.OptionalMember("resumed", repeated.connection);
+  if (repeated.entries.empty()) return;
+  json.Key("repeated");
+  json.BeginObject();
+  for (const auto& [packet_id, connection] : repeated.entries)
+    json.Member(std::to_string(packet_id), connection);
+  json.EndObject();
+}
+
 void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json) {
   json.Key("martlet");
   json.BeginObject();
@@ -114,6 +125,7 @@ void WriteOwnMembers(const SessionRecord& record, bool whole, json::Writer& json
   }
   json.OptionalMember("entries", record.log_entries);
   WriteConsumerStates(record, json);
+  WriteRepeated(record.repeated, json);
   json.OptionalList("left", record.left_shared);
   if (record.will) {
     json.Key("will");
@@ -230,7 +242,20 @@ void ReadSplitLifetime(const json::Value& object, SessionRecord& record) {
   });
 }
 
+void ReadRepeated(std::string_view name, const json::Value& value, RepeatedPublishes& repeated) {
+  constexpr int64_t kConnectionMax = INT64_MAX - 1;
+  if (name == "resumed")
+    repeated.connection = std::max(repeated.connection, Clamped<uint64_t>(value, kConnectionMax));
+  if (name != "repeated") return;
+  ForEachMember(value, [&](std::string_view key, const json::Value& connection) {
+    uint16_t packet_id = 0;
+    std::from_chars(key.data(), key.data() + key.size(), packet_id);
+    if (packet_id != 0) repeated.Add({packet_id, Clamped<uint64_t>(connection, kConnectionMax)});
+  });
+}
+
 void ReadOwnMember(std::string_view name, const json::Value& value, SessionRecord& record) {
+  ReadRepeated(name, value, record.repeated);
   if (name == "connection") record.connection = value.text;
   if (name == "connected") record.connected_ms = Clamped<int64_t>(value, kRecordTimeMax);
   if (name == "disconnected") record.disconnected_ms = Clamped<int64_t>(value, kRecordTimeMax);
@@ -303,7 +328,7 @@ void SessionRecord::LeaveShared(const std::string& key) {
 }
 
 size_t SessionRecord::EstimatedBytes() const {
-  size_t bytes = 1024 + 2 * client_id.size() + 48 * obsolete.size();
+  size_t bytes = 1024 + 2 * client_id.size() + 48 * obsolete.size() + 28 * repeated.entries.size();
   if (will) bytes += 2 * (will->subject.size() + will->properties.size() + will->payload.size());
   for (const auto& [key, options] : filters)
     bytes += IsStored(*this, options) ? 2 * key.size() + 80 : 0;

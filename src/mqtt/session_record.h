@@ -15,6 +15,7 @@
 
 #include "mqtt/packet.h"
 #include "mqtt/qos_history.h"
+#include "mqtt/repeated_publishes.h"
 
 namespace martlet::mqtt {
 
@@ -66,6 +67,7 @@ struct SessionRecord {
   bool has_ended = false;          // only what it leaves behind remains to be deleted
   std::optional<Will> will;
   std::vector<std::string> obsolete;  // the names of consumers that are still to be deleted
+  RepeatedPublishes repeated;
 
   /// Shared filters with QoS of which it was a member, because their consumers may be unused now.
   std::vector<std::string> left_shared;

@@ -235,6 +235,7 @@ void MqttClient::OnSessionRefused(Reason reason) {
 
 void MqttClient::OnSaved(Reason reason) {
   if (parts_ != nullptr) parts_->subscriber.OnSaved(reason);
+  if (parts_ != nullptr) parts_->publisher.OnSaved();
 }
 
 void MqttClient::OnAckDue(StoreQueue::Write& write) {

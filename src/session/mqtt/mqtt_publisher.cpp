@@ -177,10 +177,11 @@ void MqttPublisher::PublishStored(const mqtt::Publish& publish, std::string_view
   MqttService& service = *client.context().mqtt;
   MqttSession& session = mqtt_.session();
   const std::string& headers = service.scratch().headers;
-  if (publish.qos == 2) held_.try_emplace(publish.packet_id);
+  if (publish.qos == 2) held_[publish.packet_id].is_repeated = publish.is_duplicate;
   if (publish.qos == 2 && session.is_durable()) {
     std::string held = mqtt::HeldHeaders(headers, subject, publish.retain);
-    mqtt::AddHeader(mqtt::kHeldIdHeader, service.NewMessageId(), held);
+    mqtt::AddHeader(mqtt::kHeldIdHeader,
+                    service.NewMessageId() + session.record().repeated.IdSuffix(), held);
     session.writes().Add({.kind = StoreQueue::Kind::kHold,
                           .account = client.account(),
                           .subject = HeldSubject(publish.packet_id),
@@ -211,6 +212,8 @@ void MqttPublisher::OnAckDue(StoreQueue::Write& write) {
   constexpr size_t kHeldBytesMax = size_t{1} << 20;
   const mqtt::Ack& ack = write.ack;
   const auto held = ack.type == PacketType::kPubrec ? held_.find(ack.packet_id) : held_.end();
+  const bool is_repeated = write.kind == StoreQueue::Kind::kHold && write.sequence != 0 &&
+                           held != held_.end() && std::exchange(held->second.is_repeated, false);
   if (write.failure != Reason::kSuccess) {
     if (held != held_.end() && held->second.sequence == 0) held_.erase(held);
     // Only a close tells these that they have to send it again.
@@ -225,6 +228,19 @@ void MqttPublisher::OnAckDue(StoreQueue::Write& write) {
     held->second = {write.sequence, std::move(write.headers), std::move(write.body)};
   }
   if (!mqtt_.client().closing()) mqtt_.SendAck(ack);
+  if (is_repeated && !mqtt_.client().closing()) SaveRepeated(ack.packet_id);
+}
+
+void MqttPublisher::SaveRepeated(uint16_t packet_id) {
+  mqtt::RepeatedPublishes& repeated = mqtt_.session().record().repeated;
+  if (repeated.connection == 0) return;
+  repeated.Add({packet_id, repeated.connection});
+  awaits_save_ = true;
+  mqtt_.session().Save();
+}
+
+void MqttPublisher::OnSaved() {
+  if (std::exchange(awaits_save_, false) && !mqtt_.client().closing()) OnStoreProgress();
 }
 
 void MqttPublisher::OnRelease(uint16_t packet_id) {
@@ -235,7 +251,7 @@ void MqttPublisher::OnRelease(uint16_t packet_id) {
     session.writes().AckAfterWrites(
         {PacketType::kPubcomp, packet_id,
          held_.erase(packet_id) > 0 ? Reason::kSuccess : Reason::kPacketIdNotFound});
-  } else if (held != held_.end() && held->second.sequence != 0) {
+  } else if (held != held_.end() && held->second.sequence != 0 && !awaits_save_) {
     const Held message = std::move(held_.extract(held).mapped());
     held_bytes_ -= message.headers.size() + message.body.size();
     FinishRelease(packet_id, message);
@@ -250,7 +266,7 @@ void MqttPublisher::OnRelease(uint16_t packet_id) {
 void MqttPublisher::OnStoreProgress() {
   MqttSession& session = mqtt_.session();
   if (session.writes().empty()) has_qos_writes_ = false;
-  if (releasing_ != 0 && load_ == nullptr && session.writes().empty()) {
+  if (releasing_ != 0 && load_ == nullptr && !awaits_save_ && session.writes().empty()) {
     MqttAccount& account = session.account();
     account.api().Send(load_,
                        {.subject = account.ApiSubject("STREAM.MSG.GET", mqtt::kHeldStream),
@@ -284,14 +300,15 @@ void MqttPublisher::FinishRelease(uint16_t packet_id, const Held& held) {
   MqttAccount& account = session.account();
   std::string headers;
   const std::string_view subject = mqtt::ReleasedHeaders(held.headers, headers);
+  std::string id(mqtt::LastHeader(held.headers, mqtt::kHeldIdHeader));
   // Another user may have held it, and anybody who may write to the stream.
   const auth::Permissions* const allowed = client.permissions();
-  if (handover::IsWord(subject) && subject::IsValidLiteral(subject) &&
+  if (!session.record().repeated.IsSuperseded(packet_id, id) && handover::IsWord(subject) &&
+      subject::IsValidLiteral(subject) &&
       mqtt_limits::FitsAsSubject(subject.size(), *account.context().options) &&
       !mqtt::IsServerSubject(subject) &&
       (client.HasPublishPermission(subject) ||
        (allowed->replies() && !allowed->DeniesPublish(subject)))) {
-    std::string id(mqtt::LastHeader(held.headers, mqtt::kHeldIdHeader));
     // It was held by 0.2.0 or nats-server. 0.2.0 may have published it already, with this id.
     if (!id.starts_with(mqtt::kQos2IdPrefix))
       id = std::string(mqtt::kQos2IdPrefix) + std::to_string(held.sequence) + "-" + mqtt_.hash();

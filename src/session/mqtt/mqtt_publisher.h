@@ -34,6 +34,8 @@ class MqttPublisher {
   void OnRelease(uint16_t packet_id);
   void OnAckDue(StoreQueue::Write& write);
   void OnStoreProgress();
+  /// The session's record is saved, or cannot be now.
+  void OnSaved();
 
   /// Whether it can take no packet now.
   bool is_busy() const;
@@ -49,6 +51,7 @@ class MqttPublisher {
     uint64_t sequence = 0;  // 0: the stream has to be asked for it
     std::string headers = {};
     std::string body = {};
+    bool is_repeated = false;  // and not yet in the session's record
   };
 
   mqtt::Fault ResolveTopic(const mqtt::Publish& publish, std::string& subject);
@@ -59,6 +62,7 @@ class MqttPublisher {
                      std::string_view reply);
   void Count(uint8_t qos, uint64_t messages, uint64_t bytes) const;
   std::string HeldSubject(uint16_t packet_id) const;
+  void SaveRepeated(uint16_t packet_id);
   void FinishRelease(uint16_t packet_id, const Held& held);
   void OnHeldLoaded(const mqtt::ApiReply& reply);
 
@@ -66,7 +70,8 @@ class MqttPublisher {
   std::vector<std::string> aliases_;  // subjects
   absl::flat_hash_map<uint16_t, Held> held_;
   size_t held_bytes_ = 0;
-  uint16_t releasing_ = 0;  // a PUBREL that waits for the stream
+  uint16_t releasing_ = 0;    // a PUBREL that waits for the stream
+  bool awaits_save_ = false;  // of RepeatedPublishes, before the next release
   bool marks_origin_ = false;
   bool has_qos_writes_ = false;  // among those that are under way
   ApiClient::Pending load_;

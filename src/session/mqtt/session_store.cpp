@@ -207,6 +207,8 @@ void SessionStore::TakeOver(std::optional<mqtt::SessionRecord> before) {
     record_.obsolete = std::move(kept.obsolete);
     record_.left_shared = std::move(kept.left_shared);
     record_.sent = std::move(kept.sent);
+    record_.repeated = std::move(kept.repeated);
+    if (is_resumed_) ++record_.repeated.connection;
     record_.log = std::move(kept.log);
     record_.log_entries = kept.log_entries;
     record_.is_split = kept.is_split;

@@ -1,4 +1,5 @@
 """Sessions, takeovers, wills and expiry on one server."""
+import base64
 import json
 import signal
 
@@ -314,6 +315,31 @@ def test_a_held_message_is_replaced_by_the_next_with_its_id(broker, device):
     writer = device(one, "w", clean=False)
     writer.send_ack(PUBREL, 1)
     assert reader.message().payload == b"new"
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_message_that_a_slow_server_holds_after_its_exchange_is_not_released(broker, device, crashes):
+    one, subject = broker(), "$MQTT.qos2.in.w.1"
+    writer = device(one, "w", clean=False)
+    for packet_id, payload in (1, b"once"), (2, b"pending"):
+        writer.expect_ack(PUBREC, writer.send_publish("t", payload, 2, packet_id=packet_id))
+    with StoreClient(one.port) as client:
+        held = client.api("STREAM.MSG.GET.$MQTT_qos2in", last_by_subj=subject)["message"]
+    headers = dict(line.split(":", 1) for line in base64.b64decode(held["hdrs"]).decode().split()[1:])
+    device(one, "w", clean=False).publish("t", b"once", 2, packet_id=1, dup=True)
+    if crashes:
+        restart(one)
+    with StoreClient(one.port) as slow_server:
+        slow_server.put(subject, "once", headers)
+
+    reader, writer = device(one, "r"), device(one, "w", clean=False)
+    reader.subscribe("t", 1)
+    for packet_id in 1, 2:
+        writer.send_ack(PUBREL, packet_id)
+        writer.expect_ack(PUBCOMP, packet_id)
+    writer.expect_ack(PUBREC, writer.send_publish("t", b"next", 2, packet_id=1, dup=True))
+    device(one, "w", clean=False).send_ack(PUBREL, 1)
+    assert [reader.message().payload for _ in range(2)] == [b"pending", b"next"]
 
 
 def test_an_exchange_of_qos_2_outlasts_its_filter(broker, device):
