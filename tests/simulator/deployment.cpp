@@ -10,23 +10,7 @@ namespace {
 
 constexpr const char* kCommon = R"(
 io_backend: epoll, logtime: false, lame_duck_grace_period: "1s", lame_duck_duration: "30s"
-system_account: SYS, max_closed_clients: 20
-accounts {
-  APP {
-    jetstream: enabled
-    users: [{user: app, password: app},
-            {user: limited, password: limited,
-             permissions {publish {deny: events.secret}, subscribe {deny: events.secret}}}]
-    exports: [{stream: "events.*"}, {service: echo}]
-  }
-  IMPORTER {
-    users: [{user: importer, password: importer}]
-    imports: [{stream {account: APP, subject: "events.*"}, prefix: app},
-              {service {account: APP, subject: echo}}]
-  }
-  STRANGER { users: [{user: stranger, password: stranger}] }
-  SYS { users: [{user: sys, password: sys}] }
-}
+max_closed_clients: 20
 )";
 
 std::string Urls(const std::vector<Node*>& nodes, int port, const char* login = "") {
@@ -80,7 +64,8 @@ void AddGateway(const std::vector<Node*>& members, const std::vector<Node*>& oth
   }
 }
 
-void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hub, Chance& chance) {
+void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hub,
+                  const std::string& credentials, Chance& chance) {
   const char* const compression = chance.OneIn(4) ? "s2_auto" : "off";
   for (Node* const node : hub) {
     node->config += absl::Substitute(
@@ -88,8 +73,11 @@ void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hu
         node->host.Address(), compression);
   }
   for (Node* const node : leaves) {
+    if (!credentials.empty()) node->host.disk.Install("/app.creds", credentials);
     node->config += "leafnodes {ping_interval: \"5s\", remotes: [{account: APP, urls: " +
-                    Urls(hub, 7422, "app:app@") + "}]}\n";
+                    (credentials.empty() ? Urls(hub, 7422, "app:app@")
+                                         : Urls(hub, 7422) + ", credentials: \"/app.creds\"") +
+                    "}]}\n";
   }
 }
 
@@ -108,7 +96,11 @@ void SetDelays(const std::vector<Node*>& nodes, Chance& chance) {
 
 }  // namespace
 
-Deployment::Deployment(Chance chance) {
+const Accounts& Deployment::AccountsOf(const Node& node) const {
+  return std::ranges::count(leaves, &node) > 0 ? leaf_accounts : accounts;
+}
+
+Deployment::Deployment(Chance chance, bool uses_jwts) {
   // Some deployments have most features, since the faults are where they meet.
   const bool is_rich = chance.OneIn(5);
   const auto has = [&](uint64_t odds) { return is_rich ? !chance.OneIn(4) : chance.OneIn(odds); };
@@ -125,15 +117,19 @@ Deployment::Deployment(Chance chance) {
         node->config += "jetstream {store_dir: \"/store\", shards: 1}\n";
     }
   }
-  if (has(5)) {
+  const bool has_leaves = has(5);
+  if (uses_jwts) accounts = Accounts::AsJwts(chance, !has_leaves);
+  if (has_leaves) {
     leaves = AddCluster(*this, "l", chance.Pick({1, 2}), chance);
-    AddLeafLinks(leaves, behind_gateway.empty() || chance.OneIn(2) ? home : behind_gateway, chance);
+    AddLeafLinks(leaves, behind_gateway.empty() || chance.OneIn(2) ? home : behind_gateway,
+                 accounts.credentials, chance);
   }
   SetDelays(all, chance);
+  if (uses_jwts) Trace("plan", accounts.config);
   for (Node* const node : all) {
     if (node->host.name[0] != 'a') node->api_prefix = "$JS.a.API.";
     Trace("plan", node->config);
-    node->config += kCommon;
+    node->config += kCommon + AccountsOf(*node).config;
   }
 }
 

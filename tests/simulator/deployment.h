@@ -4,24 +4,21 @@
 #include <deque>
 #include <vector>
 
+#include "accounts.h"
 #include "node.h"
 #include "os/chance.h"
 
 namespace martlet::simulator {
 
-/// Each user's password is its name.
-///
-/// | User     | Account  |                                                            |
-/// | app      | APP      | has JetStream                                              |
-/// | limited  | APP      | may not publish or receive `events.secret`                 |
-/// | importer | IMPORTER | imports `events.*` under `app`, and the service `echo`     |
-/// | stranger | STRANGER | shares nothing                                             |
-/// | sys      | SYS      |                                                            |
-///
 /// Leaf nodes link only APP.
 struct Deployment {
-  explicit Deployment(Chance chance);
+  Deployment(Chance chance, bool uses_jwts);
 
+  /// Leaf nodes have theirs in the configuration.
+  const Accounts& AccountsOf(const Node& node) const;
+
+  Accounts accounts = Accounts::InConfig();
+  const Accounts leaf_accounts = Accounts::InConfig();
   Host& clients = Host::Add("app");
   std::deque<Node> nodes;
   /// The servers with the streams and MQTT. Their cluster may have one more without either.

@@ -26,6 +26,7 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
   --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk or dashboard
+  --operator       operator mode, which every fifth seed has anyway
   --ignore-syncs   disks lie, which the checks must notice
   --trace          print the plan, faults, logs and answers
   --traffic        also print all bytes
@@ -61,6 +62,8 @@ bool ReadArguments(char** words, Arguments& arguments) {
     const std::string_view name = *words++;
     if (name == "--trace" || name == "--traffic") {
       arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
+    } else if (name == "--operator") {
+      arguments.run.uses_jwts = true;
     } else if (name == "--ignore-syncs") {
       arguments.run.ignores_syncs = true;
     } else if (*words == nullptr || !ReadOption(name, *words++, arguments)) {

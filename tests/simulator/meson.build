@@ -20,7 +20,7 @@ simulator_os = static_library('simulator_os', simulator_libc,
   'os/trace.cpp',
   dependencies: [precompiled_dep, fiber_dep], override_options: warm_options + one_block)
 
-simulator = executable('simulator', 'deployment.cpp', 'faults.cpp', 'main.cpp', 'node.cpp', 'run.cpp',
+simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'faults.cpp', 'main.cpp', 'node.cpp', 'run.cpp',
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/pub_sub.cpp',

@@ -89,12 +89,32 @@ void StartServers(World& world, Chance& chance, const RunOptions& options) {
   }
 }
 
+// As `nsc push` does. Requests of an account take other ways while it is new.
+void PushAccounts(World& world, Chance& chance) {
+  if (world.deployment.accounts.to_push.empty()) return;
+  size_t missing = 0;
+  NatsClient client(world, chance, "nsc", "sys");
+  client.Subscribe("pushed", [&](const Message& answer) {
+    if (answer.Number("data.code") != 200) Fail("a JWT is refused", answer.Describe());
+    --missing;
+  });
+  for (const std::string& jwt : world.deployment.accounts.to_push) {
+    missing = world.deployment.all.size();
+    client.Publish("$SYS.REQ.CLAIMS.UPDATE", jwt, "pushed");
+    if (!client.Await(kTimeout, [&] { return missing == 0; })) Fail("no answer", "to a pushed JWT");
+  }
+  // The other servers know the account's API only as interest.
+  if (world.deployment.all != world.deployment.home) Sleep(kInterestTime);
+}
+
 void RunWorld(Chance& chance, const RunOptions& options) {
   const Faults faults = chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned,
                                      Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
                                      Faults::kAll, Faults::kAll, Faults::kAll});
-  World world(chance.Fork(), options.faults.value_or(faults));
+  World world(chance.Fork(), options.faults.value_or(faults),
+              options.uses_jwts || options.seed % 5 == 0);
   StartServers(world, chance, options);
+  PushAccounts(world, chance);
   std::vector<HeapUse> at_start(world.deployment.all.size());
   std::ranges::transform(world.deployment.all, at_start.begin(),
                          [](const Node* node) { return *node->process().heap_use; });

@@ -14,6 +14,7 @@ struct RunOptions {
   // The seed picks what is left empty.
   std::optional<Faults> faults;
   std::string_view workload;
+  bool uses_jwts = false;
   bool ignores_syncs = false;
 };
 

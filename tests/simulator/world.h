@@ -31,7 +31,8 @@ struct World {
     }
   };
 
-  World(Chance chance, Faults its_faults) : deployment(chance.Fork()), faults(its_faults) {
+  World(Chance chance, Faults its_faults, bool uses_jwts)
+      : deployment(chance.Fork(), uses_jwts), faults(its_faults) {
     if (faults == Faults::kPlanned && deployment.all == deployment.home &&
         deployment.home.size() > 1 && chance.OneIn(3))
       without_clients = chance.Pick(deployment.home);

@@ -106,7 +106,7 @@ void MqttClient::Reconnect() {
   const std::string flags = will_.empty() ? "\x04\xC0" : "\x04\xCC";
   const std::string body = Sized("MQTT") + flags + TwoBytes(60) + Sized(id_) +
                            (will_.empty() ? "" : Sized(kWillTopic) + Sized(will_)) + Sized("app") +
-                           Sized("app");
+                           Sized(world_.deployment.accounts.Password("app"));
   for (;; Sleep(100 * kMillisecond)) {
     connection_.Open(world_.PickNode(chance_, world_.deployment.home), kMqttPort);
     if (!Ask(kConnect, body, kConnack, "")) continue;

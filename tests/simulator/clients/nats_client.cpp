@@ -27,8 +27,8 @@ void NatsClient::Reconnect() {
     connection_.Open(node, kClientPort);
     unanswered_pings_ = 0;
     connection_.output = absl::StrCat(
-        R"(CONNECT {"verbose":false,"protocol":1,"headers":true,"no_responders":true,"user":")",
-        user_, R"(","pass":")", user_, "\"}\r\n");
+        R"(CONNECT {"verbose":false,"protocol":1,"headers":true,"no_responders":true,)",
+        deployment.AccountsOf(node).Login(user_), "}\r\n");
     for (const auto& [id, subscription] : subscriptions_)
       absl::StrAppend(&connection_.output, "SUB ", subscription.subject, " ", id, "\r\n");
     if (Flush()) return Trace(Label(), "has connected");

@@ -1,4 +1,5 @@
 // Calls for the disk. There is no /proc, /sys or /etc, and there are no symbolic links.
+#include <climits>
 #include <cstdio>
 #include <dirent.h>
 #include <fcntl.h>
@@ -57,6 +58,11 @@ int Space(struct statvfs* space) {
   return 0;
 }
 
+struct DirectoryStream {
+  int fd = -1;
+  dirent64 entry = {};
+};
+
 void* NoStream() {
   errno = ENOENT;
   return nullptr;
@@ -78,10 +84,14 @@ WRAP(fstatat64, int, int fd, const char* path, struct stat* status) {
 WRAP(access, int, const char* path) { return ToErrno(PlaceAt(AT_FDCWD, path).inode ? 0 : -ENOENT); }
 WRAP(readlink, ssize_t) { return ToErrno(-ENOENT); }
 
+WRAP(realpath, char*, const char* path, char* into) {
+  std::snprintf(into, PATH_MAX, "%s", path);  // configurations have canonical ones
+  return ::access(path, F_OK) == 0 ? into : nullptr;
+}
+
 // The server reads only files of the system with these.
 WRAP(fopen, void*) { return NoStream(); }
 WRAP(fopen64, void*) { return NoStream(); }
-WRAP(opendir, void*) { return NoStream(); }
 // With this one it only adds up the store for the default of max_file.
 WRAP(fdopendir, void*) { return NoStream(); }
 
@@ -93,6 +103,20 @@ WRAP(getdents64, ssize_t, int fd, dirent64* entry, size_t) {
     name->copy(entry->d_name, sizeof entry->d_name - 1);
     return sizeof *entry;
   });
+}
+
+WRAP(opendir, void*, const char* path) {
+  const int fd = OpenAt(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  return fd < 0 ? nullptr : std::make_unique<DirectoryStream>(fd).release();
+}
+
+WRAP(readdir64, dirent64*, void* stream) {
+  auto& [fd, entry] = *static_cast<DirectoryStream*>(stream);
+  return ::getdents64(fd, &entry, sizeof entry) > 0 ? &entry : nullptr;
+}
+
+WRAP(closedir, int, void* stream) {
+  return ::close(std::unique_ptr<DirectoryStream>(static_cast<DirectoryStream*>(stream))->fd);
 }
 
 WRAP(mkdirat, int, int fd, const char* path) {

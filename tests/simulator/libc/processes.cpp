@@ -179,7 +179,6 @@ WRAP(chdir, int) { Fail("not simulated", "chdir"); }
 WRAP(fchmodat, int) { Fail("not simulated", "fchmodat"); }
 WRAP(utimensat, int) { Fail("not simulated", "utimensat"); }
 WRAP(sendfile, int) { Fail("not simulated", "sendfile"); }
-WRAP(realpath, int) { Fail("not simulated", "realpath"); }
 WRAP(gethostname, int) { Fail("not simulated", "gethostname"); }
 WRAP(mlockall, int) { Fail("not simulated", "mlockall"); }
 WRAP(io_uring_queue_init_params, int) { Fail("not simulated", "io_uring_queue_init_params"); }

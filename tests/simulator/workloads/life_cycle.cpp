@@ -12,8 +12,12 @@ void CreateAndUse(World& world, NatsClient& client, const World::Stream& stream,
   const Time began = Now();
   const std::string& name = stream.name;
   client.Retry("$JS.API.STREAM.CREATE." + name, stream.Config(replicas));
-  client.Retry(name, name, {}, "Nats-Msg-Id: only\r\n");
+  // Whichever comes first meets servers that have not heard of the stream yet.
+  const bool publishes_first = world.short_lived_streams % 2 == 1;
+  const auto publish = [&] { client.Retry(name, name, {}, "Nats-Msg-Id: only\r\n"); };
+  if (publishes_first) publish();
   client.CreateConsumer(name, "c", R"("ack_policy":"explicit")");
+  if (!publishes_first) publish();
   const std::vector<Message> batch = client.Fetch(name + ".c", 1, kTimeout);
   if (batch.empty() ? world.IsCalmSince(began) : batch[0].body != name)
     Fail("a new consumer delivers wrongly", name);
