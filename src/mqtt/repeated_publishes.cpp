@@ -1,7 +1,8 @@
 #include "mqtt/repeated_publishes.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "mqtt/stream_api.h"
 
 namespace martlet::mqtt {
 
@@ -16,10 +17,7 @@ bool RepeatedPublishes::IsSuperseded(uint16_t packet_id, std::string_view held_i
   const auto entry = std::ranges::find(entries, packet_id, &Entry::packet_id);
   const size_t dot = held_id.rfind('.');
   if (entry == entries.end() || dot == std::string_view::npos) return false;
-  uint64_t holder = UINT64_MAX;
-  const char* const end = held_id.data() + held_id.size();
-  return std::from_chars(held_id.data() + dot + 1, end, holder).ptr == end &&
-         holder < entry->connection;
+  return ParseCount(held_id.substr(dot + 1)).value_or(UINT64_MAX) < entry->connection;
 }
 
 }  // namespace martlet::mqtt

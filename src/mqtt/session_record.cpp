@@ -1,13 +1,13 @@
 #include "mqtt/session_record.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <absl/strings/escaping.h>
 
 #include "json/reader.h"
 #include "json/writer.h"
+#include "mqtt/stream_api.h"
 
 namespace martlet::mqtt {
 namespace {
@@ -248,9 +248,9 @@ void ReadRepeated(std::string_view name, const json::Value& value, RepeatedPubli
     repeated.connection = std::max(repeated.connection, Clamped<uint64_t>(value, kConnectionMax));
   if (name != "repeated") return;
   ForEachMember(value, [&](std::string_view key, const json::Value& connection) {
-    uint16_t packet_id = 0;
-    std::from_chars(key.data(), key.data() + key.size(), packet_id);
-    if (packet_id != 0) repeated.Add({packet_id, Clamped<uint64_t>(connection, kConnectionMax)});
+    const uint64_t id = ParseCount(key).value_or(0);
+    if (id != 0 && id <= UINT16_MAX)
+      repeated.Add({static_cast<uint16_t>(id), Clamped<uint64_t>(connection, kConnectionMax)});
   });
 }
 

@@ -347,8 +347,15 @@ void MqttPublisher::Export(handover::Writer& out) const {
   out.Texts(aliases_);
   out.Number(releasing_);
   out.Flag(has_qos_writes_);
-  const handover::Writer::Group held(out);
-  for (const auto& [packet_id, message] : held_) out.Number(packet_id);
+  {
+    const handover::Writer::Group held(out);
+    for (const auto& [packet_id, message] : held_) out.Number(packet_id);
+  }
+  out.Flag(awaits_save_);
+  const handover::Writer::Group repeated(out);
+  for (const auto& [packet_id, message] : held_) {
+    if (message.is_repeated) out.Number(packet_id);
+  }
 }
 
 void MqttPublisher::Import(handover::Reader& in) {
@@ -357,6 +364,9 @@ void MqttPublisher::Import(handover::Reader& in) {
   releasing_ = fields.As<uint16_t>();
   has_qos_writes_ = fields.Flag();
   for (handover::Reader held = fields.Group(); held.more();) held_.try_emplace(held.As<uint16_t>());
+  awaits_save_ = fields.Flag();
+  for (handover::Reader repeated = fields.Group(); repeated.more();)
+    held_[repeated.As<uint16_t>()].is_repeated = true;
   if (!std::ranges::all_of(aliases_, handover::IsWord)) fields.Fail("a topic alias is invalid");
 }
 
