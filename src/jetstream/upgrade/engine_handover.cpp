@@ -34,14 +34,15 @@ bool MayHaveMissedChanges(Cluster& cluster) {
   constexpr uint64_t kTimeoutMs = 3000;
   constexpr uint64_t kMinorityTimeoutMs = 500;  // a minority cannot have decided alone
   if (cluster.uptime_ms() >= kTimeoutMs || cluster.shared_meta().view().is_current) return false;
-  size_t silent = 0;
+  ptrdiff_t silent = 0;
   for (const ServerId server : cluster.servers().Reachable()) {
     const note::Status* const status = cluster.servers().StatusOf(server);
     if (status != nullptr && status->meta_revision > cluster.state().revision()) return true;
     silent += status == nullptr ? 1 : 0;
   }
-  return cluster.uptime_ms() < kMinorityTimeoutMs ? silent > 0
-                                                  : 2 * silent > cluster.state().servers().size();
+  if (cluster.uptime_ms() < kMinorityTimeoutMs) return silent > 0;
+  const auto is_member = [](const auto& one) { return one.second.removed_ns == 0; };
+  return 2 * silent > std::ranges::count_if(cluster.state().servers(), is_member);
 }
 
 }  // namespace
