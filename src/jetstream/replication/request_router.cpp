@@ -138,6 +138,14 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
                                                                    : Action::kLeave};
 }
 
+bool RequestRouter::IsLeftHere(const Account& account, const RequestTarget& target,
+                               const Decision& decision) const {
+  const Replica* const replica =
+      cluster_.replicas().Find({account.name(), std::string(target.name)});
+  return decision.leader == cluster_.self() ||
+         (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
+}
+
 Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& target,
                                 const Decision& decision) {
   Strands& strands = *cluster_.engine().strands;
@@ -200,9 +208,7 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
     Watch(account, target, decision.leader, message);
     return nullptr;
   }
-  const bool is_own =
-      decision.leader == cluster_.self() ||
-      (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
+  const bool is_own = IsLeftHere(account, target, decision);
   Keep({.request = CopyOf(account, message),
         .until = cluster_.engine().timers.now() + kKeepMs,
         .is_own = is_own && !is_old,
@@ -529,13 +535,15 @@ bool RequestRouter::Dispatch(Kept& kept) {
   Account* const account = cluster_.engine().find_account(kept.request.account);
   if (account == nullptr || !account->is_known())
     return cluster_.engine().timers.now() >= kept.until;
+  const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (std::exchange(kept.request.may_be_heard, false)) {
     if (!IsFirstCopy(*account, ViewOf(*account, kept.request), true)) return true;
     cluster_.receipts().ledger().OnHeard(RequestKey(*account, ViewOf(*account, kept.request)),
                                          cluster_.engine().timers.now());
-    kept.is_own = true;
+    // Its sender may not know the stream or the new meta leader yet. Either hears its own copy.
+    const Decision first = Decide(*account, target, false);
+    kept.is_own = first.action == Action::kPerform || IsLeftHere(*account, target, first);
   }
-  const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (target.name.empty()) return true;
   if (const unsigned shard = ShardOf(account->name(), target); shard != cluster_.engine().shard) {
     if (!cluster_.is_ready()) return cluster_.engine().timers.now() >= kept.until;

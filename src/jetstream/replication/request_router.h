@@ -118,6 +118,9 @@ class RequestRouter {
   Decision Decide(const Account& account, const RequestTarget& target, bool is_late) const;
   Decision DecideForMeta(const RequestTarget& target, bool is_late) const;
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
+  /// Whether the others take this server for the leader, even if it cannot serve yet.
+  bool IsLeftHere(const Account& account, const RequestTarget& target,
+                  const Decision& decision) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
   /// For one that this server could not finish as the meta leader.

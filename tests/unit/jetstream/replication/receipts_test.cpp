@@ -451,6 +451,27 @@ TEST(Receipts, ALateCopyOfACreationIsRefusedAfterACopyOfTheState) {
   EXPECT_TRUE(world.Ask("$JS.API.STREAM.CREATE.T", R"({"name":"T"})").Has("created"));
 }
 
+TEST(Receipts, ACopyForANewAccountGetsOneAnswerWhicheverServerItReachesFirst) {
+  for (const char* const operation : {"CONSUMER.LIST.T", "STREAM.PURGE.S", "STREAM.DELETE.T"}) {
+    for (size_t first = 0; first < 3; ++first) {
+      ReceiptWorld world(1);
+      ASSERT_TRUE(world.Ask("$JS.API.STREAM.CREATE.T", R"({"name":"T"})").Has("did_create"));
+      world.Pass(100);
+      Account& account = *world.servers[first].cluster().engine().find_account("$G");
+      account.Forget();
+      account.SetKnown(true, {});
+      const Codes& codes = world.Send((first + 1) % 3, operation);
+      world.servers[first].cluster().router().OnRequest(
+          {.account = "$G",
+           .subject = std::string("$JS.API.") + operation,
+           .reply = "_INBOX.receipt1",
+           .may_be_heard = true});
+      world.Pass(5000);
+      EXPECT_EQ(codes, Codes{0}) << operation << " at " << first;
+    }
+  }
+}
+
 TEST(Receipts, ALateCopyOfACreationDoesNotUndoAnUpdate) {
   ReceiptWorld world(3);
   const note::Request copy = {
