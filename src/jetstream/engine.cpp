@@ -102,7 +102,9 @@ bool Engine::has_transfers() const {
 }
 
 void Engine::OnFencePassed() {
-  if (cluster_ != nullptr) cluster_->replicas().PokeTransfers();
+  if (cluster_ == nullptr) return;
+  cluster_->replicas().PokeTransfers();
+  if (cluster_->router().kept() > 0) cluster_->WantRetry();
 }
 
 bool Engine::is_settled() const {

@@ -18,6 +18,7 @@ class RequestCopies {
   static constexpr size_t kHashesMax = 65536;
 
   bool empty() const { return heard_.empty(); }
+  bool Has(uint64_t hash) const { return heard_.contains(hash); }
   /// False: this server has or had another copy.
   bool IsFirst(uint64_t hash, bool is_passed_on, bool is_account_new, uint64_t now) {
     if (const auto found = heard_.find(hash); found != heard_.end())

@@ -20,6 +20,10 @@ uint64_t RequestKey(const Account& account, const Incoming& message) {
   return MessageKey(message, base::HashBytes(account.name(), 0));
 }
 
+uint64_t CopyKey(const Account& account, const Incoming& message) {
+  return absl::HashOf(account.id(), message.subject, message.reply, message.body);
+}
+
 bool HasNamedConsumer(const Context& turn, const RequestTarget& target) {
   return turn.stream != nullptr &&
          turn.stream->consumers().Find(std::string(target.consumer)) != nullptr;
@@ -85,8 +89,7 @@ bool RequestRouter::IsFirstCopy(const Account& account, const Incoming& message,
   const uint64_t now = cluster_.engine().timers.now();
   const bool is_new = IsNew(account, now);
   if (!is_new && (is_passed_on || copies_.empty())) return !is_passed_on;
-  const uint64_t hash = absl::HashOf(account.id(), message.subject, message.reply, message.body);
-  return copies_.IsFirst(hash, is_passed_on, is_new, now);
+  return copies_.IsFirst(CopyKey(account, message), is_passed_on, is_new, now);
 }
 
 RequestRouter::Decision RequestRouter::Decide(const Account& account, const RequestTarget& target,
@@ -136,14 +139,6 @@ RequestRouter::Decision RequestRouter::DecideForStream(const StreamKey& key,
   if (!is_late) return {Action::kWait};
   return {*speaker == cluster_.self() || leader == cluster_.self() ? Action::kRefuse
                                                                    : Action::kLeave};
-}
-
-bool RequestRouter::IsLeftHere(const Account& account, const RequestTarget& target,
-                               const Decision& decision) const {
-  const Replica* const replica =
-      cluster_.replicas().Find({account.name(), std::string(target.name)});
-  return decision.leader == cluster_.self() ||
-         (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
 }
 
 Strand& RequestRouter::StrandOf(const Account& account, const RequestTarget& target,
@@ -208,7 +203,9 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
     Watch(account, target, decision.leader, message);
     return nullptr;
   }
-  const bool is_own = IsLeftHere(account, target, decision);
+  const bool is_own =
+      decision.leader == cluster_.self() ||
+      (target.scope == Scope::kStream && replica != nullptr && replica->group().is_leader());
   Keep({.request = CopyOf(account, message),
         .until = cluster_.engine().timers.now() + kKeepMs,
         .is_own = is_own && !is_old,
@@ -530,19 +527,30 @@ bool RequestRouter::AwaitsReplyInterest(const note::Request& request, uint64_t u
   return !engine.host.IsWanted(requester, request.reply, Audience::kAnybodyOrStream, {});
 }
 
+// Only the copy from a route tells whether it is older than this server's leadership.
+bool RequestRouter::AwaitsOwnCopy(const Account& account, Kept& kept) {
+  EngineContext& engine = cluster_.engine();
+  const uint64_t now = engine.timers.now();
+  if (now >= kept.interest_until || !IsNew(account, now) ||
+      copies_.Has(CopyKey(account, ViewOf(account, kept.request))))
+    return false;
+  if (kept.fence == 0) kept.fence = engine.host.FenceRoutes();
+  return !engine.host.HasPassed(kept.fence);
+}
+
 bool RequestRouter::Dispatch(Kept& kept) {
   if (AwaitsReplyInterest(kept.request, kept.interest_until)) return false;
   Account* const account = cluster_.engine().find_account(kept.request.account);
   if (account == nullptr || !account->is_known())
     return cluster_.engine().timers.now() >= kept.until;
+  if (kept.request.may_be_heard && AwaitsOwnCopy(*account, kept)) return false;
   const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (std::exchange(kept.request.may_be_heard, false)) {
     if (!IsFirstCopy(*account, ViewOf(*account, kept.request), true)) return true;
     cluster_.receipts().ledger().OnHeard(RequestKey(*account, ViewOf(*account, kept.request)),
                                          cluster_.engine().timers.now());
-    // Its sender may not know the stream or the new meta leader yet. Either hears its own copy.
-    const Decision first = Decide(*account, target, false);
-    kept.is_own = first.action == Action::kPerform || IsLeftHere(*account, target, first);
+    // Its sender may not know the stream or the next meta leader yet. Either has another copy.
+    kept.is_own = Decide(*account, target, false).action != Action::kLeave;
   }
   if (target.name.empty()) return true;
   if (const unsigned shard = ShardOf(account->name(), target); shard != cluster_.engine().shard) {

@@ -24,8 +24,8 @@ class Strand;
 /// request through an election, and then says that JetStream is unavailable.
 ///
 /// A server does not hear an account that it has not looked up yet. So the others also pass such an
-/// account's requests to the meta leader, which takes whichever copy comes first while the account
-/// is new to it.
+/// account's requests to the meta leader, which takes such a copy while the account is new to it,
+/// unless its own arrives ahead of a fence on the routes.
 ///
 /// Requests for the meta leader are remembered for its successor: see MetaRequests. After a failure
 /// the successor answers those without a receipt (RequestLedger). They are in doubt, so it performs
@@ -96,6 +96,7 @@ class RequestRouter {
     bool is_in_doubt = false;       // though it is this server's own
     bool may_lack_receipt = false;  // from the leader of its stream
     uint64_t heard_wall_ms = 0;     // in `recent_`
+    uint64_t fence = 0;             // see AwaitsOwnCopy()
   };
   struct SystemWait {
     uint64_t key = 0;
@@ -115,12 +116,11 @@ class RequestRouter {
               const Incoming& message);
   /// False: this server has or had another copy.
   bool IsFirstCopy(const Account& account, const Incoming& message, bool is_passed_on);
+  /// For a copy that was passed on.
+  bool AwaitsOwnCopy(const Account& account, Kept& kept);
   Decision Decide(const Account& account, const RequestTarget& target, bool is_late) const;
   Decision DecideForMeta(const RequestTarget& target, bool is_late) const;
   Decision DecideForStream(const StreamKey& key, const RequestTarget& target, bool is_late) const;
-  /// Whether the others take this server for the leader, even if it cannot serve yet.
-  bool IsLeftHere(const Account& account, const RequestTarget& target,
-                  const Decision& decision) const;
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
   /// For one that this server could not finish as the meta leader.

@@ -125,6 +125,21 @@ struct ReceiptWorld : ClusterWorld {
     return codes;
   }
 
+  /// As Send(), but the account is new to `first`, which at once gets a copy from another server.
+  const std::vector<uint64_t>& SendWithCopy(size_t via, size_t first,
+                                            const std::string& operation) {
+    Cluster& cluster = servers[first].cluster();
+    Account& account = *cluster.engine().find_account("$G");
+    account.Forget();
+    account.SetKnown(true, {});
+    const std::vector<uint64_t>& codes = Send(via, operation);
+    cluster.router().OnRequest({.account = "$G",
+                                .subject = "$JS.API." + operation,
+                                .reply = "_INBOX.receipt" + std::to_string(answers.size()),
+                                .may_be_heard = true});
+    return codes;
+  }
+
   std::deque<std::vector<uint64_t>> answers;
 };
 
@@ -457,18 +472,27 @@ TEST(Receipts, ACopyForANewAccountGetsOneAnswerWhicheverServerItReachesFirst) {
       ReceiptWorld world(1);
       ASSERT_TRUE(world.Ask("$JS.API.STREAM.CREATE.T", R"({"name":"T"})").Has("did_create"));
       world.Pass(100);
-      Account& account = *world.servers[first].cluster().engine().find_account("$G");
-      account.Forget();
-      account.SetKnown(true, {});
-      const Codes& codes = world.Send((first + 1) % 3, operation);
-      world.servers[first].cluster().router().OnRequest(
-          {.account = "$G",
-           .subject = std::string("$JS.API.") + operation,
-           .reply = "_INBOX.receipt1",
-           .may_be_heard = true});
+      const Codes& codes = world.SendWithCopy((first + 1) % 3, first, operation);
       world.Pass(5000);
       EXPECT_EQ(codes, Codes{0}) << operation << " at " << first;
     }
+  }
+}
+
+TEST(Receipts, ACopyForANewAccountGetsOneAnswerAtEachMomentOfAMetaStepDown) {
+  for (uint64_t ms = 0; ms < 12; ++ms) {
+    ReceiptWorld world(1);
+    const size_t leader = world.Leader(true);
+    const size_t next = (leader + 1) % 3;
+    world.Request(
+        leader, "$JS.API.META.LEADER.STEPDOWN",
+        R"({"placement":{"preferred":")" + world.servers[next].name + R"("}})", {}, 1000,
+        [](const auto&) {}, ClusterWorld::kSystemAccount);
+    world.Pass(ms);
+    const Codes& codes = world.SendWithCopy((leader + 2) % 3, next, "STREAM.DELETE.S");
+    world.Pass(5000);
+    EXPECT_EQ(world.Leader(true), next);
+    EXPECT_EQ(codes, Codes{0}) << ms;
   }
 }
 
