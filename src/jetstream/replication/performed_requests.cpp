@@ -9,6 +9,18 @@
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
+namespace {
+
+// A note can wait in its link until the route is back, but no receipt follows it meanwhile.
+void SendToReplicas(Cluster& cluster, const std::vector<ServerId>& servers,
+                    const note::Request& request) {
+  for (const ServerId server : servers) {
+    if (request.token == 0 || server == cluster.self() || cluster.servers().IsReachable(server))
+      cluster.notes().Send(server, request);
+  }
+}
+
+}  // namespace
 
 bool PerformedRequests::TakesRepeats(const Assignment& stream) const {
   return std::ranges::all_of(stream.Servers(), [&](ServerId server) {
@@ -28,7 +40,7 @@ void PerformedRequests::Send(const Assignment& stream, note::Request request) {
     sent_bytes_ += request.bytes();
     sent_.push_back({stream.key, request, now + kRepeatMs, now + RequestLedger::kWatchedMs, now});
   }
-  for (const ServerId server : stream.Servers()) cluster_.notes().Send(server, request);
+  SendToReplicas(cluster_, stream.Servers(), request);
 }
 
 void PerformedRequests::Repeat() {
@@ -50,7 +62,7 @@ void PerformedRequests::Repeat() {
       continue;
     }
     if (is_gone) sent.until = now;  // one more round, for a receipt that is on its way
-    for (const ServerId server : servers) cluster_.notes().Send(server, sent.request);
+    SendToReplicas(cluster_, servers, sent.request);
     sent.due = now + kRepeatMs;
     sent_.push_back(std::move(sent));
   }
