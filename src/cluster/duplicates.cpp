@@ -14,15 +14,23 @@ constexpr uint64_t kProbeMs = 1000;
 // A holder that is older cannot have been made at the same time as the newcomer.
 constexpr uint64_t kTogetherMs = 2000;
 
+// Outside a pool. A nats-server may have closed the holder already, but a Martlet waits.
+bool HaveCrossed(const Link& holder, const Link& newcomer) {
+  return (newcomer.no_pool || !newcomer.account.empty()) && holder.dialled != newcomer.dialled &&
+         !holder.answered && newcomer.info.martlet_checks != 0;
+}
+
 }  // namespace
 
 void Duplicates::Challenge(Link& holder, Link& newcomer, bool no_redial) {
   newcomer.redials_if_double = !no_redial;
   if (holder.newcomer != 0) return CloseDuplicate(&holder, newcomer);  // one may wait
+  newcomer.waits_since_ms = core_.now_ms();
+  if (HaveCrossed(holder, newcomer) && KeepsHolder(holder, newcomer))
+    return CloseDuplicate(&holder, newcomer);
   holder.newcomer = newcomer.id;
   newcomer.waits_for = holder.id;
   newcomer.phase = Link::Phase::kWaiting;
-  newcomer.waits_since_ms = core_.now_ms();
   Probe(holder);
 }
 

@@ -23,6 +23,8 @@ namespace martlet::cluster {
 /// then select the same survivor (KeepsHolder), while two reference servers close both connections
 /// and try again. In a pool this need not take as long as the PING: when the peer names a place for
 /// X2, it has registered X2 there and not yet X1. So the side that yields can do so at once.
+/// Outside a pool, the side that keeps its holder closes the other one at once, which frees the
+/// peer's place.
 class Duplicates {
  public:
   Duplicates(MeshCore& core, LinkCloser& closer) : core_(core), closer_(closer) {}

@@ -43,7 +43,7 @@ bool IsFellow(const StreamNeighbours::Other& other, const StoreRecord& own) {
   return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store;
 }
 
-// Whether both servers have dialled for its place at once. Until that is settled, which takes a
+// Whether both servers have dialled for its place at once. Until that is settled, within a
 // second (duplicates.h), the peer may not read it. A later duplicate is no reason to leave it,
 // because a change of the connection can drop frames.
 bool IsCrossed(Links& links, LinkId id) {

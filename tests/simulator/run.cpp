@@ -81,9 +81,7 @@ void StartServers(World& world, Chance& chance, const RunOptions& options) {
   // /healthz does not wait for all routes, gateways and leaf links.
   for (const Time end = Now() + 3 * kSecond; Now() < end; Sleep(250 * kMillisecond)) {
     for (Node* const node : world.deployment.home) {
-      // Two routes that cross are not read for a second, and without a pool there is no other.
-      if (!absl::StrContains(node->config, "pool_size: -1") &&
-          absl::StrContains(HttpGet(world, *node, "/jsz"), "\"offline\""))
+      if (absl::StrContains(HttpGet(world, *node, "/jsz"), "\"offline\""))
         Fail("a healthy member seems offline", "to " + node->host.name);
     }
   }

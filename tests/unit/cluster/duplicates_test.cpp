@@ -146,6 +146,24 @@ TEST(Duplicates, BothSidesOfAMutualDialKeepTheSame) {
       (Lines{"#2 > -ERR 'Stale Connection'", "#2 close Stale Connection", "#1 register ID_B all"}));
 }
 
+TEST(Duplicates, TwoMartletsSettleAMutualDialWithoutATimeout) {
+  constexpr const char* kMartlet = R"("martlet_checks":1)";
+  for (const bool keeps : {true, false}) {
+    Settings settings = WithRoute(Plain());
+    settings.server_id = keeps ? "ID_C" : "ID_A";
+    Script a(settings);
+    a.Start();
+    a.Dialed(1);
+    a.Hear(1, InfoOf("B", kMartlet));
+    AcceptFrom(a, 2, "B", kMartlet);
+    EXPECT_EQ(a.TakeActions().back(), keeps ? "#2 close Duplicate Route" : "#1 > PING");
+    if (keeps) continue;
+    a.Hear(1, "[FIN]");
+    EXPECT_TRUE(std::ranges::any_of(
+        a.TakeActions(), [](const std::string& one) { return one.starts_with("#2 register"); }));
+  }
+}
+
 // What was kept though it had not answered answers now, or it has broken meanwhile.
 TEST(Duplicates, WhatWasKeptHasToAnswerSoon) {
   for (const bool answers : {true, false}) {
