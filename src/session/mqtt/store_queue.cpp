@@ -17,6 +17,9 @@
 namespace martlet::session {
 namespace {
 
+// A conflict may be that of a stream in another domain, and the own one's ack on its way.
+constexpr uint64_t kOtherAnswerMs = 100;
+
 size_t BytesOf(const StoreQueue::Write& write) {
   return write.subject.size() + write.headers.size() + write.body.size();
 }
@@ -208,8 +211,6 @@ void StoreQueue::SendDeferred(Write* first) {
 
 // Returns false if the answer decides about the write.
 bool StoreQueue::OnHoldReply(Write& write, const mqtt::ApiReply& reply) {
-  // The conflict may be that of a stream in another domain, and the own one's ack on its way.
-  constexpr uint64_t kOtherAnswerMs = 100;
   if (reply.error == mqtt::ApiError::kStoreFailed &&
       reply.description.find("per subject") != std::string::npos) {
     base::TimerWheel& timers = account_.context().timers;
@@ -376,6 +377,8 @@ void StoreQueue::Export(handover::Writer& out) const {
     out.Number(write.sequence);
     out.Number(write.attempt);
     out.Flag(write.is_deferred);
+    // The next binary checks the session again.
+    out.Enum(write.replacing == Replacing::kChecking ? Replacing::kConflict : write.replacing);
   }
 }
 
@@ -390,6 +393,7 @@ void StoreQueue::Import(handover::Reader& in) {
   failure_ = fields.Enum(kLastReason);
   is_blocked_ = fields.Flag();
   holds_ = fields.Flag();
+  uint64_t wait_ms = StoreTimeoutMs(*context.options);
   for (handover::Reader all = fields.Group(); all.more();) {
     handover::Reader one = all.Group();
     Write write = {
@@ -405,6 +409,8 @@ void StoreQueue::Import(handover::Reader& in) {
         .sequence = one.Number(),
         .attempt = one.As<uint32_t>(),
         .is_deferred = one.Flag()};
+    write.replacing = one.Enum(Replacing::kStoring);
+    if (write.replacing == Replacing::kConflict) wait_ms = kOtherAnswerMs;
     if (!write.is_done && (write.subject.empty() || !handover::IsWord(write.subject)))
       return one.Fail("an MQTT write has an invalid subject");
     Append(std::move(write));
@@ -412,7 +418,7 @@ void StoreQueue::Import(handover::Reader& in) {
   settled_ = std::min<size_t>(settled, writes_.size());
   if (number != 0) number_ = account_.service().AddQueue(*this, number);
   progress_ms_ = context.timers.now();
-  if (!empty()) context.timers.Arm(timer_, is_blocked_ ? 1 : StoreTimeoutMs(*context.options));
+  if (!empty()) context.timers.Arm(timer_, is_blocked_ ? 1 : wait_ms);
 }
 
 }  // namespace martlet::session

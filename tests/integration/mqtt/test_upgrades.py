@@ -56,6 +56,23 @@ def test_each_exchange_goes_on(broker, device):
     assert watcher.message().payload == b"gone"
 
 
+def test_a_repeated_qos_2_message_needs_no_timeout(broker, device):
+    one = broker('js_api_timeout: "10m"')
+    reader = device(one, "r")
+    reader.subscribe("t", 1)
+    for payload in (b"1", b"2", b"3"):
+        for dup in (False, True):
+            writer = device(one, "w", **PERSISTENT[5])
+            writer.send_publish("t", payload, 2, packet_id=7, dup=dup)
+            if dup:
+                upgrade(one)
+            assert writer.expect_ack(PUBREC, 7) == 0
+        writer.send_ack(PUBREL, 7)
+        assert writer.expect_ack(PUBCOMP, 7) == 0
+    writer.publish("t", b"end", 1)
+    assert reader.payloads(4) == [b"1", b"2", b"3", b"end"]
+
+
 def test_nothing_is_lost_or_repeated_under_load(broker):
     one = broker("js_api_timeout: 60s")  # so that a slow host causes no retry
     port = mqtt_port(one)
