@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from harness import PATIENCE_SECONDS
+from harness import PATIENCE_SECONDS, wait_for
 
 pytestmark = pytest.mark.skipif(not shutil.which("openssl"), reason="no openssl command")
 
@@ -57,8 +57,8 @@ def configuration(folder, port, mode="always"):
 def test_clients_are_shown_the_answer(server, authority):
     with Responder(authority, revoked=False) as responder:
         one = server(config=configuration(authority, responder.port))
-    assert "OCSP Stapling enabled for Client connections" in one.log()
-    assert "Found OCSP status for Client certificate at" in one.log()
+    wait_for(lambda: "OCSP Stapling enabled for Client connections" in one.log(), one.log)
+    wait_for(lambda: "Found OCSP status for Client certificate at" in one.log(), one.log)
     shown = openssl(authority, "s_client", "-connect", f"127.0.0.1:{one.port}", "-status", "-CAfile", "ca.pem",
                     stdin=subprocess.DEVNULL)
     assert "OCSP Response Status: successful" in shown and "Cert Status: good" in shown

@@ -39,6 +39,8 @@ class Client(RoamingClient):
         return super().info(stream) if self.replicas > 1 else self.api("STREAM.INFO." + stream)
 
     def make(self, name, **config):
+        # nats-server has a leader before that knows all its peers.
+        wait_for(lambda: "peer offline" not in str(self.try_add_stream(name, self.replicas, **config)), "all peers")
         self.add_stream(name, self.replicas, **config)
 
     def names(self):

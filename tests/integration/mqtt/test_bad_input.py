@@ -1,6 +1,7 @@
 """What a client gets wrong closes that client alone, and tells it why."""
 import pytest
 
+from harness import wait_for
 from mqtt_stage import state, wait_for_state
 from mqtt_wire import PUBACK, connect_packet, field, packet, publish_packet, varint
 from store_client import StoreClient
@@ -84,7 +85,7 @@ def test_an_account_without_jetstream_has_clean_sessions_with_qos_0(broker, devi
     device(one, "e", will=("t", b"will"), clean=False, **login).close()
     assert own.message().payload == b"will"
     assert device(one).connect("f", session_expiry=10, **login) == 0x88
-    assert "only clean sessions with QoS 0 work" in one.log()
+    wait_for(lambda: "only clean sessions with QoS 0 work" in one.log(), one.log)
 
 
 @pytest.mark.parametrize("qos", [1, 2])
