@@ -541,8 +541,13 @@ bool RequestRouter::AwaitsOwnCopy(const Account& account, Kept& kept) {
 bool RequestRouter::Dispatch(Kept& kept) {
   if (AwaitsReplyInterest(kept.request, kept.interest_until)) return false;
   Account* const account = cluster_.engine().find_account(kept.request.account);
-  if (account == nullptr || !account->is_known())
-    return cluster_.engine().timers.now() >= kept.until;
+  if (account == nullptr || !account->is_known()) {
+    constexpr uint64_t kLookupMs = 2000;  // the default timeout of resolvers
+    const uint64_t now = cluster_.engine().timers.now();
+    if (!kept.request.may_be_heard) return now >= kept.until;
+    kept.interest_until = now + kReplyInterestMs;
+    return now >= kept.until + kLookupMs;
+  }
   if (kept.request.may_be_heard && AwaitsOwnCopy(*account, kept)) return false;
   const RequestTarget target = TargetOf(ViewOf(*account, kept.request));
   if (std::exchange(kept.request.may_be_heard, false)) {

@@ -496,6 +496,23 @@ TEST(Receipts, ACopyForANewAccountGetsOneAnswerAtEachMomentOfAMetaStepDown) {
   }
 }
 
+TEST(Receipts, ACopyWaitsForASlowLookupOfItsAccount) {
+  ReceiptWorld world(1);
+  Cluster& cluster = world.servers[world.Leader(true)].cluster();
+  Account& account = *cluster.engine().find_account("$G");
+  account.Forget();
+  account.SetKnown(true, {});  // since this host would refuse to look it up
+  cluster.router().OnRequest({.account = "$G",
+                              .subject = "$JS.API.STREAM.CREATE.T",
+                              .body = R"({"name":"T"})",
+                              .may_be_heard = true});
+  account.Forget();
+  world.Pass(1900);
+  ASSERT_EQ(world.LeaderOf("T"), nullptr);
+  account.SetKnown(true, {});
+  EXPECT_TRUE(world.Await([&] { return world.LeaderOf("T") != nullptr; }, 1000));
+}
+
 TEST(Receipts, ALateCopyOfACreationDoesNotUndoAnUpdate) {
   ReceiptWorld world(3);
   const note::Request copy = {
