@@ -12,6 +12,7 @@ import time
 import pytest
 
 from deployments import Connection, Operator, Static, cluster_blocks
+from harness import wait_for
 from server_process import PATIENCE_SECONDS, WrongDelivery
 from tenancy import SERVICE, STREAM, Account, Export, Import, User
 
@@ -83,10 +84,29 @@ class Traffic:
         return late
 
 
+def await_accounts(deployment, reference):
+    """nats-server can refuse a valid JWT just after its start, while its routes come up."""
+    def admits_all():
+        with contextlib.suppress(EOFError):
+            for name in deployment.accounts:
+                Connection(reference.port, deployment.login(name, "all")).close()
+            return True
+        return False
+
+    wait_for(admits_all, reference.log)
+
+
 def expect_traffic(deployment, members, kinds):
     """Once the routes are there, nothing may be lost."""
+    for kind, member in zip(kinds, members, strict=True):
+        if kind == "nats-server":
+            await_accounts(deployment, member)
     with contextlib.ExitStack() as stack:
-        traffic, deadline = Traffic(stack, deployment, members), time.monotonic() + PATIENCE_SECONDS
+        try:
+            traffic, deadline = Traffic(stack, deployment, members), time.monotonic() + PATIENCE_SECONDS
+        except EOFError as refusal:
+            logs = [f"--- {kind}\n{one.log()[-3000:]}" for kind, one in zip(kinds, members, strict=True)]
+            raise AssertionError("\n".join(["a login is refused", *logs])) from refusal
         while late := traffic.missing(traffic.send(), 0.1):
             assert time.monotonic() < deadline, f"with {kinds} these never arrive: {late}"
         if late := traffic.missing([one for _ in range(ROUNDS) for one in traffic.send()], PATIENCE_SECONDS):
