@@ -204,7 +204,8 @@ class Crier:
                         return
                     time.sleep(0.005)
         deaf = [program.argv for program in programs if text not in program.payloads()]
-        raise AssertionError(f"nothing published on port {node.port} within {seconds} s at {deaf}")
+        raise AssertionError(f"nothing published on port {node.port} within {seconds} s at {deaf}; "
+                             f"they said {[(p.process.poll(), p.lines[-4:], p.stderr()) for p in programs]}")
 
     @staticmethod
     def expect_no_doubles(programs):

@@ -50,7 +50,9 @@ class Upgrading:
         if routes:
             words += " -routes " + ",".join(f"nats://localhost:{self.routes[to]}" for to in routes)
         node = Node(command or self.command, (words + self.more).split(), self.ports[name])
-        return self.stack.enter_context(node)
+        self.stack.enter_context(node)
+        self.stack.callback(lambda: print(f"--- {name}\n{node.log()[-12000:]}"))  # pytest shows it after a failure
+        return node
 
     def url(self, name):
         return f"nats://localhost:{self.ports[name]}"
