@@ -182,6 +182,9 @@ struct AccountJetStreamOptions {
 /// The value of `jetstream.cipher`.
 enum class StoreCipher : uint8_t { kChaCha, kAes };
 
+/// Within what the name of a stream is unique. kDefault is kCluster, with a warning about gateways.
+enum class JetStreamScope : uint8_t { kDefault, kCluster, kSupercluster };
+
 /// The block `jetstream`. The comment of each member names its key.
 struct JetStreamOptions {
   bool enabled = false;           // enabled
@@ -211,6 +214,8 @@ struct JetStreamOptions {
   std::string key;                            // key; empty: nothing is encrypted
   std::string previous_key;                   // prev_key
   StoreCipher cipher = StoreCipher::kChaCha;  // cipher
+  // With gateways.
+  JetStreamScope scope = JetStreamScope::kDefault;  // scope
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 

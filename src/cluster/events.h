@@ -76,6 +76,7 @@ struct Settings {
   std::vector<std::string> websocket_urls;  // the same for WebSocket clients
   std::string leaf_url;                     // the same for leaf nodes; empty: none is announced
   std::string gateway_url;                  // the same for other clusters
+  bool shares_streams = false;              // with those: JetStream has the scope `supercluster`
   bool tls = false;                         // between servers
   bool no_advertise = false;
   int64_t connect_retries = 0;

@@ -75,7 +75,8 @@ Neighbourhood Mesh::neighbourhood() const {
     all.members.push_back({.route = peer.AnyLink(),
                            .name = peer.info.server_name,
                            .gateway_url = peer.info.gateway_url,
-                           .has_store = peer.info.martlet_store == proto::kStorePresent});
+                           .has_store = peer.info.martlet_store == proto::kStorePresent,
+                           .shares_streams = peer.info.martlet_supercluster});
   }
   return all;
 }

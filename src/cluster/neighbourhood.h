@@ -13,8 +13,9 @@ struct Neighbourhood {
   struct Member {
     LinkId route = 0;  // on which it takes gossip
     std::string name;
-    std::string gateway_url;  // as it was announced; empty: none
-    bool has_store = false;   // a Martlet with JetStream
+    std::string gateway_url;      // as it was announced; empty: none
+    bool has_store = false;       // a Martlet with JetStream
+    bool shares_streams = false;  // see Settings
     friend bool operator==(const Member&, const Member&) = default;
   };
   std::vector<Member> members;

@@ -54,6 +54,7 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
   info.martlet_checks = proto::kMartletChecks;
   info.martlet_version = kVersion;
   info.martlet_configured = extras.configured;
+  info.martlet_supercluster = settings.shares_streams;
   info.martlet_apart = extras.apart;
   info.martlet_store = settings.streams.enabled ? proto::kStorePresent : proto::kStoreAbsent;
   std::string line;

@@ -61,6 +61,8 @@ std::string CheckGateway(const Config& config) {
     return "leaf nodes and gateways (both being defined) require a system account to also be "
            "configured";
   }
+  if (options.jetstream.scope == JetStreamScope::kSupercluster && options.system_account.empty())
+    return "jetstream.scope supercluster needs a system account";
   if (gateway.name.empty()) return "gateway has no name";
   if (gateway.name.find(' ') != std::string::npos) return "gateway name cannot contain spaces";
   if (gateway.name == "_") return "cluster name is reserved";
@@ -82,6 +84,9 @@ std::string CheckGateway(const Config& config) {
 
 void AddGatewayAdjustments(const Options& options, std::vector<std::string>& lines) {
   const GatewayOptions& gateway = options.gateway;
+  const JetStreamScope scope = options.jetstream.scope;
+  if (gateway.port == 0 && scope == JetStreamScope::kSupercluster)
+    lines.emplace_back("jetstream.scope has no effect without a gateway");
   if (gateway.port == 0) return;
   bool insecure = gateway.tls.insecure;
   for (const RemoteGatewayOptions& remote : gateway.remotes) insecure |= remote.tls.insecure;
@@ -90,11 +95,13 @@ void AddGatewayAdjustments(const Options& options, std::vector<std::string>& lin
         "TLS certificate chain and hostname of solicited gateways will not be verified. DO NOT USE "
         "IN PRODUCTION!");
   }
-  if (!options.jetstream.enabled) return;
+  if (!options.jetstream.enabled || scope != JetStreamScope::kDefault) return;
   lines.push_back(
       "JetStream is one per cluster here, not one for the supercluster: other clusters reach it "
       "with the domain " +
-      base::GoQuote(gateway.name) + " (docs/gateways-jetstream.md)");
+      base::GoQuote(gateway.name) +
+      ", and may have other streams of the same names. Set jetstream.scope to supercluster for one "
+      "set of names as in nats-server, or to cluster to keep this (docs/gateways-jetstream.md)");
 }
 
 namespace show {

@@ -81,6 +81,15 @@ void ReadCipher(const Entry& entry, JetStream& block) {
   }
 }
 
+void ReadScope(const Entry& entry, JetStream& block) {
+  const std::string* name = entry.String();
+  if (name == nullptr) return;
+  const std::string lower = LowerCase(*name);
+  if (lower != "cluster" && lower != "supercluster")
+    return entry.Error("scope must be cluster or supercluster, not " + GoQuote(*name));
+  block.scope = lower == "cluster" ? JetStreamScope::kCluster : JetStreamScope::kSupercluster;
+}
+
 void ReadStreamShards(const Entry& entry, JetStream& block) {
   const int64_t* count = entry.Integer();
   if (count == nullptr) return;
@@ -265,6 +274,9 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
      "Any replica answers direct gets, which may then be stale (Martlet only)",
      {kLast, "JetStreamReplicaReads", &ShowJetStream<&JetStream::replica_reads>,
       "JetStream replica_reads = %"}},
+    {{"scope"}, "cluster or supercluster", "cluster", kRestart, &ReadScope,
+     "With gateways: whether each cluster has its own streams, or all share their names (Martlet only)",
+     {kLast, "JetStreamScope", &ShowJetStream<&JetStream::scope>}},
     {{"max_outstanding_catchup"}, "size", "", kNoEffect, &CheckOwnSize,
      "Bytes in flight to lagging replicas"},
     {{"max_buffered_size"}, "size", "", kNoEffect, &CheckOwnSize, "Bytes queued for a stream"},

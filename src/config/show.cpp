@@ -107,6 +107,9 @@ std::string Text(int32_t value) { return std::to_string(value); }
 std::string Text(uint32_t value) { return std::to_string(value); }
 std::string Text(nanoseconds value) { return base::GoDuration(value); }
 std::string Text(StoreCipher value) { return value == StoreCipher::kAes ? "aes" : "chacha"; }
+std::string Text(JetStreamScope value) {
+  return value == JetStreamScope::kSupercluster ? "supercluster" : "cluster";
+}
 std::string Text(IoBackend value) {
   return value == IoBackend::kUring ? "io_uring" : value == IoBackend::kEpoll ? "epoll" : "auto";
 }

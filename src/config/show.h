@@ -22,6 +22,7 @@ std::string Text(IoBackend value);
 std::string Text(Profile value);
 std::string Text(LogFormat value);
 std::string Text(StoreCipher value);
+std::string Text(JetStreamScope value);
 std::string Text(const std::vector<std::string>& values);
 std::string Text(const std::map<std::string, std::string>& values);
 std::string Text(const TlsOptions& tls);

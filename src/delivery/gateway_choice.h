@@ -9,6 +9,7 @@
 #include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/match_result.h"
+#include "subject/supercluster.h"
 
 namespace martlet::delivery {
 
@@ -16,8 +17,23 @@ inline bool IsOfGateway(const subject::Filter& filter) { return PeerOf(filter).g
 
 inline bool MayCross(const GatewayPeer& gateway, std::string_view subject) {
   if (!subject.starts_with('$')) return true;
-  if (const subject::AckMark mark = subject::AckMarkOf(subject)) return mark == gateway.ack_mark;
-  return gateway.shares_plain.load(std::memory_order_relaxed) || !subject::IsClusterScoped(subject);
+  if (const subject::AckMark mark = subject::AckMarkOf(subject))
+    return mark == gateway.ack_mark && !gateway.has_own_mark;
+  return gateway.shares_plain.load(std::memory_order_relaxed) ||
+         !subject::IsClusterScoped(subject) ||
+         (gateway.shares_streams.load(std::memory_order_relaxed) &&
+          subject::FollowsStreamInterest(subject));
+}
+
+/// Whether only the interest of a stream in that cluster should attract the subject.
+inline bool SeeksSharedStream(const GatewayPeer& gateway, std::string_view subject) {
+  return subject.starts_with('$') && gateway.shares_streams.load(std::memory_order_relaxed) &&
+         subject::FollowsStreamInterest(subject) && subject::IsClusterScoped(subject);
+}
+
+/// What every cluster subscribes to. It says nothing about where a stream is.
+inline bool IsApiOfServer(const subject::Filter& filter) {
+  return filter.text() == "$JS.API.>" || filter.text() == "$JS.API.CONSUMER.*.*.*";
 }
 
 inline bool ReachesGateway(const GatewayPeer& gateway, std::string_view subject,

@@ -67,7 +67,8 @@ void GatewayRecipient::RewriteSubject(Message& message, std::string_view& queues
   const bool is_short_ack = ack && !ack->is_long;
   if (is_short_ack) subject::AppendMarkedAck(*ack, 0, subject_.erase());
   const bool is_unqualified =
-      is_short_ack || subject::Unqualify(message.subject, peer_domain_, subject_) ||
+      is_short_ack ||
+      ((ack || !keeps_domain_) && subject::Unqualify(message.subject, peer_domain_, subject_)) ||
       (subject::Unqualify(message.subject, subject::kReferenceDomain, subject_) &&
        core_.accounts[message.account].name == core_.options->system_account);
   if (is_unqualified) message.subject = subject_;
@@ -83,7 +84,7 @@ void GatewayRecipient::RewriteSubject(Message& message, std::string_view& queues
 void GatewayRecipient::RewriteReply(Message& message, Origin origin) {
   if (message.reply.empty()) return;
   // Only the publisher's own cluster may tell it that the copy is stored.
-  if (!shares_plain_ && subject::IsMqttCopy(message.subject)) {
+  if (!shares_plain_ && !shares_streams_ && subject::IsMqttCopy(message.subject)) {
     message.reply = {};
     return;
   }
@@ -91,7 +92,10 @@ void GatewayRecipient::RewriteReply(Message& message, Origin origin) {
   const auto ack = is_own ? subject::AckSubject::Parse(message.reply) : std::nullopt;
   if (ack && ack->cluster.empty()) {
     reply_.clear();
-    ack->AppendFor(own_domain_, reply_);
+    subject::AppendMarkedAck(*ack, 0, subject_.erase());
+    subject::AckSubject{.rest =
+                            std::string_view(subject_).substr(subject::AckSubject::kRoot.size())}
+        .AppendFor(own_domain_, reply_);
     message.reply = reply_;
   } else if (!subject::HasGatewayPrefix(message.reply) &&
              young_.Covers(message.account, message.reply, core_.now_ns)) {

@@ -55,7 +55,9 @@ class GatewayRecipient : public Session {
   bool takes_headers_ = false;  // the peer
   bool is_martlet_ = false;
   bool shares_plain_ = true;  // see gateway::StreamTerms
-  std::string own_domain_;    // empty: this cluster has no JetStream of its own
+  bool shares_streams_ = false;
+  bool keeps_domain_ = false;
+  std::string own_domain_;  // empty: this cluster has no JetStream of its own
   std::string peer_domain_;
   GatewayPace pace_;
   absl::flat_hash_map<uint64_t, unsigned> held_;  // publishers that wait, and their shards

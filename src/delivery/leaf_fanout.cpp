@@ -51,10 +51,36 @@ bool MaySendMqttWrite(const subject::Filter& filter, const Message& message,
 
 }  // namespace
 
+bool LeafFanout::IsKeptLocal(subject::AccountId account, std::string_view subject,
+                             const GatewayPeer* other) {
+  const auto system = core_.accounts.Find(core_.options->system_account);
+  if (!system) return false;
+  if (marks_ == nullptr) marks_ = std::make_unique<subject::MatchResult>();
+  subject::WriteLocalMark(core_.accounts[account].name, subject, mark_);
+  core_.index.Match(*system, mark_, *marks_);
+  const auto is_mark = [](const subject::Filter* one) {
+    return one->text().starts_with(subject::kLocalMarkRoot);
+  };
+  return std::ranges::any_of(marks_->plain, is_mark) ||
+         std::ranges::any_of(marks_->remote, is_mark) ||
+         std::ranges::any_of(marks_->leaves, [&](const subject::Filter* one) {
+           return other != nullptr && PeerOf(*one).gateway.get() == other && is_mark(one);
+         });
+}
+
+inline bool LeafFanout::MissesSharedStream(const subject::Filter& of_gateway,
+                                           const Message& message) {
+  const GatewayPeer& gateway = *PeerOf(of_gateway).gateway;
+  return SeeksSharedStream(gateway, message.subject) &&
+         (IsApiOfServer(of_gateway) || IsKeptLocal(message.account, message.subject, &gateway));
+}
+
 bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
                          const Source& source) {
   const LeafPeer& peer = PeerOf(filter);
-  if (peer.gateway != nullptr) return ReachesGateway(*peer.gateway, message.subject, source);
+  if (peer.gateway != nullptr)
+    return ReachesGateway(*peer.gateway, message.subject, source) &&
+           !MissesSharedStream(filter, message);
   const std::string_view origin = message.leaf_origin();
   // Its own cluster has had the message, but not in another account.
   if (!origin.empty() && (peer.is_isolated || (peer.import == nullptr && origin == peer.origin &&
@@ -148,7 +174,13 @@ const subject::Filter* LeafFanout::Pick(const subject::MatchResult::Group& group
     total += weight;
     if (core_.random.Below(total) < weight) picked = filter;
   }
-  return picked != nullptr ? picked : NearestGateway(group, message.subject, source);
+  return picked != nullptr ? picked : PickGateway(group, message, source);
+}
+
+const subject::Filter* LeafFanout::PickGateway(const subject::MatchResult::Group& group,
+                                               const Message& message, const Source& source) {
+  const subject::Filter* const nearest = NearestGateway(group, message.subject, source);
+  return nearest == nullptr || MissesSharedStream(*nearest, message) ? nullptr : nearest;
 }
 
 // Subjects and replies with `$` mean something else on each side.

@@ -32,6 +32,13 @@ class LeafFanout {
   /// the message reaches none.
   [[gnu::noinline]] const subject::Filter* Pick(const subject::MatchResult::Group& group,
                                                 const Message& message, const Source& source);
+  /// That nearest cluster alone.
+  const subject::Filter* PickGateway(const subject::MatchResult::Group& group,
+                                     const Message& message, const Source& source);
+  /// Whether this cluster or the `other` one keeps a stream with that subject to itself; see
+  /// subject::kLocalMarkRoot. It leaves matches valid.
+  [[gnu::noinline]] bool IsKeptLocal(subject::AccountId account, std::string_view subject,
+                                     const GatewayPeer* other = nullptr);
   /// Whether the link or gateway of that filter can carry the message for a group alone.
   static bool MayPassOn(const subject::Filter& filter, const Message& message,
                         const Source& source);
@@ -50,6 +57,7 @@ class LeafFanout {
   void set_hub(std::string_view origin) { hub_ = origin; }
 
  private:
+  bool MissesSharedStream(const subject::Filter& of_gateway, const Message& message);
   [[gnu::noinline]] bool CheckTrail(const Message& message);
   [[gnu::cold]] bool AddGatewayPrefix(const subject::Filter& reply,
                                       const subject::MatchResult& match, const Message& message);
@@ -58,6 +66,8 @@ class LeafFanout {
   PeerFanout& peers_;
   std::string_view hub_ = kNoLeafOrigin;
   std::string renamed_;
+  std::string mark_;
+  std::unique_ptr<subject::MatchResult> marks_;
   uint64_t next_warning_ms_ = 0;
 };
 

@@ -23,8 +23,11 @@ inline constexpr char kGatewayMark = '\t';
 struct GatewayPeer {
   uint32_t ack_mark = 0;         // see subject/ack_mark.h; set before anybody reads it
   bool takes_passed_on = false;  // the same
+  bool has_own_mark = false;     // the same: `ack_mark` is also that of this cluster
+  std::string name;              // the same
   std::atomic<uint64_t> round_trip_ns = 0;
   std::atomic<bool> shares_plain = false;  // see gateway::StreamTerms
+  std::atomic<bool> shares_streams = false;
 };
 
 /// With it the publisher's shard decides whether a message may go to a link. So a queue group never

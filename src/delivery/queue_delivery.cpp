@@ -318,7 +318,7 @@ void QueueDelivery::CollectLeaves(const MatchResult::Group& group, const Message
     draw_.AddRoute(filter->route(), weight);
   }
   if (draw_.size() != 0) return;
-  if (const Filter* const nearest = NearestGateway(group, run.subject, source))
+  if (const Filter* const nearest = leaves_.PickGateway(group, run, source))
     draw_.AddRoute(nearest->route(), 1);
 }
 

@@ -25,6 +25,7 @@ struct Settings {
   cluster::Endpoint address;        // that is announced; its `ip` may be a name
   bool password_is_hashed = false;  // with bcrypt
   bool has_store = false;           // JetStream is enabled here
+  bool shares_streams = false;      // it has the scope `supercluster`
   bool has_routes = false;          // in the configuration
   int64_t connect_error_reports = 3600;
   int64_t reconnect_error_reports = 1;

@@ -39,6 +39,7 @@ struct Core {
   /// By name, until they return without one. While they are away, their streams must not be sought
   /// in other clusters. An empty name stands for unknown ones, and stays.
   std::set<std::string> members_with_stores;
+  bool members_share_streams = false;  // the last ones of those that were there
   std::map<LinkId, Link> links;
   std::map<std::string, Remote> remotes;
   std::set<std::string> removed;      // by a reload
@@ -51,6 +52,10 @@ struct Core {
   const GatewayOptions& options() const { return settings.options; }
   /// Whether this cluster has Martlet's JetStream.
   bool has_streams() const;
+  /// Whether that has the scope `supercluster`.
+  bool shares_streams() const {
+    return has_streams() && (settings.has_store ? settings.shares_streams : members_share_streams);
+  }
   /// Null if there is none, or if it is closing.
   Link* FindOpen(LinkId id);
   Remote* FindRemote(const std::string& name);

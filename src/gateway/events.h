@@ -34,6 +34,10 @@ struct StreamTerms {
   bool shares_plain = true;
   /// This cluster has a JetStream of its own, which others reach by the cluster's name.
   bool has_domain = false;
+  /// Both ends use one JetStream: see subject::FollowsStreamInterest().
+  bool shares_streams = false;
+  /// The receiving cluster has the scope `supercluster`, and so takes its domain off by itself.
+  bool keeps_domain = false;
   friend bool operator==(const StreamTerms&, const StreamTerms&) = default;
 };
 

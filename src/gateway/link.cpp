@@ -59,6 +59,8 @@ void Link::Export(handover::Writer& out) const {
   ExportCertificate(tls.get(), out);
   out.Number(check);
   out.Flag(has_lasted);
+  for (const bool flag : {has_separate_streams, streams.shares_streams, streams.keeps_domain})
+    out.Flag(flag);
 }
 
 void Link::Import(handover::Reader& in) {
@@ -76,6 +78,8 @@ void Link::Import(handover::Reader& in) {
   tls = ImportCertificate(fields);
   check = fields.Number();
   has_lasted = fields.Flag();
+  for (bool* const flag : {&has_separate_streams, &streams.shares_streams, &streams.keeps_domain})
+    *flag = fields.Flag();
 }
 
 }  // namespace martlet::gateway

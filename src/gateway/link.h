@@ -21,7 +21,8 @@ struct Link {
   std::string cluster;  // inbound: from its CONNECT on
   std::string peer_name;
   bool is_martlet = false;
-  uint64_t told_info = 0;  // the edition of this server's INFO that the peer has
+  bool has_separate_streams = false;  // the peer has a JetStream with the scope `cluster`
+  uint64_t told_info = 0;             // the edition of this server's INFO that the peer has
   StreamTerms streams;
   std::string error;  // why it ends; empty: the reason of the close says all
 

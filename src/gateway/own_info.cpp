@@ -41,6 +41,7 @@ std::string OwnInfo::Line() const {
   info.martlet_version = kVersion;
   info.martlet_passes_on = true;
   info.martlet_jetstream = core_.has_streams();
+  info.martlet_supercluster = core_.shares_streams();
   info.martlet_jetstreams = ClustersWithStreams(core_);
   std::string line;
   proto::WriteRouteInfo(info, line);

@@ -73,6 +73,7 @@ void Remote::Export(handover::Writer& out) const {
   }
   out.Number(size_with_streams);
   out.Number(own_size_with_streams);
+  out.Flag(shares_streams);
 }
 
 void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
@@ -88,6 +89,7 @@ void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
   }
   size_with_streams = fields.Number();
   own_size_with_streams = fields.Number();
+  shares_streams = fields.Flag();
 }
 
 }  // namespace martlet::gateway

@@ -227,6 +227,7 @@ void Gateways::State::Export(uint64_t now_ms, handover::Writer& out) const {
     }
   }
   out.Texts({core_.members_with_stores.begin(), core_.members_with_stores.end()});
+  out.Flag(core_.members_share_streams);
 }
 
 void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
@@ -260,6 +261,7 @@ void Gateways::State::Import(uint64_t now_ms, handover::Reader& in) {
     }
   }
   for (std::string& name : fields.Texts()) core_.members_with_stores.insert(std::move(name));
+  core_.members_share_streams = fields.Flag();
   if (has_met_store && core_.members_with_stores.empty()) core_.members_with_stores.emplace();
 }
 

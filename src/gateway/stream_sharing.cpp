@@ -37,7 +37,7 @@ std::vector<std::string> ClustersWithStreams(const Core& core) {
   return entries;
 }
 
-void StreamSharing::OnInfo(const Link& link, Remote& remote, const proto::RouteInfo& info) {
+void StreamSharing::OnInfo(Link& link, Remote& remote, const proto::RouteInfo& info) {
   const auto set = [this](auto& field, auto value) {
     core_.streams_changed |= std::exchange(field, value) != value;
   };
@@ -46,8 +46,17 @@ void StreamSharing::OnInfo(const Link& link, Remote& remote, const proto::RouteI
   if (link.is_outbound)
     set(remote.own_size_with_streams, SizeWithStreams(info, core_.options().name));
   // The server that gets this one's messages counts. Until there is one, any Martlet there does.
-  if (link.is_outbound || (!remote.is_up && link.is_martlet))
+  if (link.is_outbound || (!remote.is_up && link.is_martlet)) {
     set(remote.has_martlet_streams, info.martlet_jetstream);
+    if (info.martlet_jetstream) set(remote.shares_streams, info.martlet_supercluster);
+  }
+  set(link.has_separate_streams, info.martlet_jetstream && !info.martlet_supercluster);
+  if (link.is_outbound && !link.up() && info.martlet_jetstream && core_.has_streams() &&
+      info.martlet_supercluster != core_.shares_streams()) {
+    core_.Say(base::LogLevel::kWarning, link.id,
+              "The JetStream of cluster " + Quoted(link.cluster) +
+                  " stays apart from this one, because their jetstream.scope differs");
+  }
 }
 
 void StreamSharing::OnReload(const GatewayOptions& before) {
@@ -69,18 +78,24 @@ void StreamSharing::OnNeighbours() {
     if (!member.has_store && !member.name.empty()) names.erase(member.name);
   }
   for (const auto& member : core_.neighbours.members) {
-    if (member.has_store) names.insert(names.size() < kNamesMax ? member.name : "");
+    if (!member.has_store) continue;
+    names.insert(names.size() < kNamesMax ? member.name : "");
+    core_.members_share_streams = member.shares_streams;
   }
 }
 
 StreamSharing::Known StreamSharing::Survey() const {
   Known known = {.own = core_.has_streams()};
   bool foreign = core_.neighbours.relays_streams;
+  bool shared = false;
   for (const auto& [name, remote] : core_.remotes) {
     known.may_own |=
         remote.is_up && core_.neighbours.members.size() + 1 < remote.own_size_with_streams;
     if (remote.has_martlet_streams || (remote.size_with_streams > 0 && !remote.wants_system_api)) {
-      ++known.others;
+      if (!remote.shares_streams || !std::exchange(shared, true)) ++known.others;
+      if (known.entrance == nullptr && remote.is_up && remote.has_martlet_streams &&
+          remote.shares_streams)
+        known.entrance = &remote;
     } else if (remote.wants_system_api) {
       foreign = true;
       known.relays |= remote.is_up && !known.own;
@@ -93,12 +108,22 @@ StreamSharing::Known StreamSharing::Survey() const {
 }
 
 StreamTerms StreamSharing::TermsOf(const Link& link, const Known& known) const {
-  // A Martlet that has dialled decides for itself.
-  if (known.own) return {.shares_plain = !link.is_outbound && link.is_martlet, .has_domain = true};
-  if (known.may_own && link.is_outbound) return {.shares_plain = false, .has_domain = false};
-  const bool is_one_of_several =
-      link.is_outbound && known.others > 1 && core_.remotes.at(link.cluster).has_martlet_streams;
-  return {.shares_plain = !is_one_of_several, .has_domain = false};
+  if (!link.is_outbound) {
+    // A Martlet that has dialled decides for itself.
+    return {
+        .shares_plain = !known.own || link.is_martlet,
+        .has_domain = known.own,
+        .shares_streams = core_.shares_streams() && link.is_martlet && !link.has_separate_streams,
+        .keeps_domain = core_.shares_streams()};
+  }
+  const Remote& remote = core_.remotes.at(link.cluster);
+  const bool shares = remote.has_martlet_streams && remote.shares_streams;
+  const bool uses_it =
+      !known.own && !known.may_own && (known.others <= 1 || !remote.has_martlet_streams);
+  return {.shares_plain = uses_it && (!shares || &remote == known.entrance),
+          .has_domain = known.own,
+          .shares_streams = shares && (uses_it || core_.shares_streams()),
+          .keeps_domain = shares};
 }
 
 void StreamSharing::Update() {

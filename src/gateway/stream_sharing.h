@@ -15,6 +15,8 @@ std::vector<std::string> ClustersWithStreams(const Core& core);
 
 /// Subjects without a domain must reach one JetStream at most. A cluster with Martlet's keeps them
 /// to itself. One without any sends them to a Martlet cluster only if it knows no other JetStream.
+/// Clusters with the scope `supercluster` count as one, and the first that is up takes its
+/// requests.
 ///
 /// A member without a store that starts while the others are down cannot know of theirs, so other
 /// clusters remind it. They forget a JetStream when as many members are together without one.
@@ -24,7 +26,7 @@ class StreamSharing {
 
   /// REQUIRES: the link has its remote.
   StreamTerms TermsOf(const Link& link) const { return TermsOf(link, Survey()); }
-  void OnInfo(const Link& link, Remote& remote, const proto::RouteInfo& info);
+  void OnInfo(Link& link, Remote& remote, const proto::RouteInfo& info);
   /// A cluster that denies its JetStream is believed once the configuration lists fewer of its
   /// URLs.
   void OnReload(const GatewayOptions& before);
@@ -35,9 +37,10 @@ class StreamSharing {
  private:
   struct Known {
     bool own = false;
-    bool may_own = false;  // on members that are away
-    int others = 0;        // all nats-servers share one
-    bool relays = false;   // those can be reached over a gateway
+    bool may_own = false;              // on members that are away
+    int others = 0;                    // all nats-servers share one
+    bool relays = false;               // those can be reached over a gateway
+    const Remote* entrance = nullptr;  // of the clusters that share their streams
   };
 
   Known Survey() const;

@@ -8,6 +8,7 @@
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/lost_streams.h"
+#include "jetstream/supercluster/requests.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "jetstream/upgrade/kept_stream.h"
 
@@ -128,6 +129,7 @@ ApiError Account::CheckOnline(std::string_view name) const {
 void Account::List(Stream& stream) {
   catalog().List(stream.config(), stream.created_ns());
   stream.context().followers_outdated = true;
+  AnnounceStream(*this, stream.name());
   stream.sources().Start();
   if (engine_.cluster != nullptr && stream.context().replica == nullptr) {
     engine_.cluster->syncs().WantRegistration({name_, stream.name()});
@@ -190,6 +192,7 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
 
 ApiError Account::CannotStore(const std::string& name) {
   catalog().DropClaim(name);
+  AnnounceStream(*this, name);
   return {10049, engine_.disk->error(), 500};
 }
 
@@ -203,6 +206,7 @@ Stream& Account::Add(Context& context, StreamConfig config, std::unique_ptr<Stre
 
 void Account::Unload(Stream& stream) {
   catalog().Unlist(stream.name());
+  AnnounceStream(*this, stream.name());
   stream.context().followers_outdated = true;
   stream.sources().Stop(false);
   streams_.erase(streams_.find(stream.name()));
@@ -320,6 +324,7 @@ ApiError Account::Delete(std::string_view name) {
   if (offline->name != name) return CheckOnline(name);
   if (!StreamFiles(*engine_.disk, offline->id).Remove()) return failed();
   engine_.directory.offline().Remove(offline->id);
+  AnnounceStream(*this, offline->name);
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/strands.h"
+#include "subject/cluster_scope.h"
 
 namespace martlet::jetstream {
 
@@ -26,6 +27,11 @@ void AccountApi::Add(const char* subjects, Inlets& inlets) {
   add("$JS.API.");
   const std::string& domain = engine.settings.options.domain;
   if (!domain.empty()) add("$JS." + domain + ".API.");
+  // See subject::IsStreamRequestIn(). In either scope, since members change theirs one by one.
+  const std::string cluster = subject::DomainOfCluster(engine.settings.gateway_name);
+  if (cluster.empty() || cluster == domain) return;
+  if (subjects == std::string_view("STREAM.>")) add("$JS." + cluster + ".API.");
+  if (receiver.is_whole_api) add("$JS." + cluster + ".API.STREAM.");
 }
 
 void AccountApi::SubscribeToWhole() { Add(">", whole_); }

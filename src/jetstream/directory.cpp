@@ -89,7 +89,7 @@ void Directory::BeginRound() {
     set_disk_error(shard, 0);
   }
   ids_found_.emplace();
-  closed_logs_ = 0;
+  closed_logs_ = loaded_shards = 0;
   log_placement_.Reset();
   agreement_.BeginRound();
 }

@@ -17,6 +17,7 @@
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream_catalog.h"
+#include "jetstream/supercluster/shared_names.h"
 #include "jetstream/totals.h"
 #include "jetstream/upgrade/shard_agreement.h"
 
@@ -84,6 +85,7 @@ class Directory {
   bool NoteLogClosed() { return ++closed_logs_ == shards_; }
   LogPlacement& log_placement() { return log_placement_; }
   MetaRequests& meta_requests() { return meta_requests_; }
+  SharedNames& names() { return names_; }
   ShardAgreement& agreement() { return agreement_; }
   /// All engines have gone after a cancelled upgrade, and new ones will load the streams.
   void BeginRound();
@@ -96,6 +98,7 @@ class Directory {
   size_t QueuedBytesExcept(unsigned shard) const;
 
   std::atomic<size_t> accounts{0};  // with JetStream
+  std::atomic<unsigned> loaded_shards{0};
   std::atomic<int64_t> closed_streams{0};
   std::atomic<bool> told_streams{false};  // the cluster knows that there are some
   // Open ones, of all streams.
@@ -126,6 +129,7 @@ class Directory {
   std::atomic<unsigned> closed_logs_{0};
   LogPlacement log_placement_;
   MetaRequests meta_requests_;
+  SharedNames names_;
 };
 
 }  // namespace martlet::jetstream

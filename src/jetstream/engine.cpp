@@ -10,6 +10,8 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/stream_files.h"
+#include "jetstream/supercluster/requests.h"
+#include "jetstream/supercluster/supercluster.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "store/store_format.h"
 
@@ -230,6 +232,7 @@ void Engine::CloseStream(Strand& strand) {
   const std::vector<std::string> subjects = stream.config().subjects;
   account.Unload(stream);
   if (has_files) account.catalog().Hold(strand.name, subjects);
+  AnnounceStream(account, strand.name);
   if (account.enabled()) loader_.LoadClosed(account.name());
 }
 
@@ -240,10 +243,14 @@ Account* Engine::FindAccount(std::string_view name) const {
 
 void Engine::Load() {
   is_loaded_ = context_.is_loading = true;
+  if (settings().shares_streams() && context_.shard == 0)
+    supercluster_ = std::make_unique<Supercluster>(context_);
   if (cluster_ != nullptr) cluster_->Start();
+  if (supercluster_ != nullptr) supercluster_->ReviewAll();
   if (context_.disk != nullptr) loader_.LoadAll();
   loader_.LoadKept();
   context_.is_loading = false;
+  ++context_.directory.loaded_shards;
   cluster_ != nullptr ? cluster_->OnLoaded() : WantReplicas();
 }
 
@@ -267,6 +274,7 @@ void Engine::OnRequest(const Incoming& message) {
 
 // As a server would have said, had the account not been idle.
 void Engine::OnUnanswerable(const Incoming& message) {
+  if (ForwardEarlyRead(accounts_by_id_.at(message.account)->account(), message)) return;
   Strands::Current().Send(message.account, message.reply, NoRespondersBlock(message.subject), {});
 }
 

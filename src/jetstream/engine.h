@@ -166,6 +166,7 @@ class Engine {
   StreamLoader loader_{context_};
   EngineHandover handover_{context_};
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<Supercluster> supercluster_;
   base::Timer replicas_timer_ = base::Timer::Bind<&Engine::WantReplicas>(this);
   bool is_loaded_ = false;
   bool stops_ = false;

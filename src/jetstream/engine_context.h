@@ -43,6 +43,7 @@ class SharedSubjects;
 class Strand;
 class Strands;
 class StreamLoader;
+class Supercluster;
 
 /// Whatever is in here may change whenever a fiber waits.
 ///
@@ -79,8 +80,9 @@ struct EngineContext {
   JournalKeeper* keeper = nullptr;
   StreamLoader* loader = nullptr;
   EngineHandover* handover = nullptr;
-  KeptMemory* kept = nullptr;  // across an upgrade; null: the host has none
-  Cluster* cluster = nullptr;  // null: streams are not replicated
+  KeptMemory* kept = nullptr;            // across an upgrade; null: the host has none
+  Cluster* cluster = nullptr;            // null: streams are not replicated
+  Supercluster* supercluster = nullptr;  // on the first shard, with that scope
   const StreamRegistry* registry = &LocalRegistry();
   std::function<Account*(std::string_view name)> find_account;    // also one without JetStream
   std::function<std::vector<const Account*>()> enabled_accounts;  // by name

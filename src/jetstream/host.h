@@ -70,6 +70,14 @@ struct GatewayFilter {
   std::string filter;
 };
 
+/// Another cluster that is configured or connected.
+struct ClusterLink {
+  std::string name;
+  bool is_up = false;
+  bool shares_streams = false;  // it is up, and both have the scope `supercluster`
+  friend bool operator==(const ClusterLink&, const ClusterLink&) = default;
+};
+
 /// Thread: that of the engine.
 class Host {
  public:
@@ -125,6 +133,13 @@ class Host {
   /// Calls `done` when all clusters know the subscriptions so far, or that has timed out. The
   /// engine lasts until then.
   virtual void AwaitClusters(AccountId /*account*/, const std::function<void()>& done) { done(); }
+  virtual std::vector<ClusterLink> ClusterLinks() { return {}; }
+  /// Publishes in that cluster alone, whatever its interest. False: there is no link.
+  virtual bool SendToCluster(std::string_view /*cluster*/, const Outgoing& /*message*/) {
+    return false;
+  }
+  /// False while another member of the cluster holds its streams.
+  virtual bool ServesStreams() { return true; }
   /// Whether requests with this prefix, such as `$JS.west.API`, go to another cluster.
   virtual bool IsBehindGateway(AccountId /*account*/, const std::string& /*api*/) { return false; }
   /// Looks at about kWalkedFilters filters from a place on, and returns the next place. Both the

@@ -13,6 +13,14 @@
 namespace martlet::jetstream {
 namespace {
 
+void WriteOwnServer(const Settings& settings, json::Writer& json) {
+  json.Key("cluster");
+  json.BeginObject();
+  if (settings.shares_streams()) json.Member("name", std::string_view(settings.gateway_name));
+  json.Member("leader", std::string_view(settings.server_name));
+  json.EndObject();
+}
+
 class LocalStreams final : public StreamRegistry {
  public:
   bool places_streams() const override { return false; }
@@ -67,13 +75,13 @@ class LocalStreams final : public StreamRegistry {
     return Survey(asker, account.name(), names, &DescribeForList);
   }
 
-  void WriteGroup(const Context&, json::Writer&, std::string_view, int64_t) const override {}
+  void WriteGroup(const Context& context, json::Writer& json, std::string_view,
+                  int64_t) const override {
+    if (context.settings.shares_streams()) WriteOwnServer(context.settings, json);
+  }
 
   void WriteInfoDetails(const Context& context, json::Writer& json) const override {
-    json.Key("cluster");
-    json.BeginObject();
-    json.Member("leader", std::string_view(context.settings.server_name));
-    json.EndObject();
+    if (!context.settings.shares_streams()) WriteOwnServer(context.settings, json);
   }
 
   void WriteGroupNames(const Context&, bool, json::Writer&) const override {}

@@ -37,10 +37,16 @@ struct Settings {
   int64_t max_payload_bytes = 1 << 20;
   int64_t max_pending_bytes = int64_t{64} << 20;
   bool has_uplinks = false;  // to a hub
+  bool has_routes = false;
+  uint32_t ack_mark = 0;  // see subject/ack_mark.h
   size_t block_bytes = store::BlockFiles::kBlockBytes;
   size_t journal_file_bytes = store::Journal::kFileBytes;
   size_t cache_bytes = size_t{64} << 20;  // for the messages of all streams in files
 
+  bool shares_streams() const {
+    return options.scope == JetStreamScope::kSupercluster && !gateway_name.empty() &&
+           system_account;
+  }
   /// Whether changes are synced before they are acknowledged, rather than at an interval.
   bool syncs_always() const { return options.sync_interval.count() == 0; }
 };

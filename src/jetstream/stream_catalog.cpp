@@ -33,6 +33,13 @@ StreamCatalog::Listed StreamCatalog::Find(std::string_view name) const {
   return found == entries_.end() ? Listed() : found->second.listed;
 }
 
+std::shared_ptr<const StreamConfig> StreamCatalog::FindTaken(std::string_view name) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.find(name);
+  if (found == entries_.end()) return nullptr;
+  return found->second.listed.config ? found->second.listed.config : found->second.claimed;
+}
+
 std::vector<std::string> StreamCatalog::Names(std::string_view filter) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> names;

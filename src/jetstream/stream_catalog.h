@@ -60,6 +60,8 @@ class StreamCatalog {
   void CountReplicas(int64_t change) { replicas_ += change; }
 
   Listed Find(std::string_view name) const;
+  /// Also one that is only claimed or held. Null: the name is free.
+  std::shared_ptr<const StreamConfig> FindTaken(std::string_view name) const;
   /// Of the streams that have a subject of this filter, in order; of all, if it is empty.
   std::vector<std::string> Names(std::string_view filter) const;
   /// Of the streams that have this one among their sources.

@@ -101,6 +101,8 @@ struct RouteInfo {
   std::vector<std::string> martlet_jetstreams;
   /// Not in the reference: the sender takes queue messages whose first member has left.
   bool martlet_passes_on = false;
+  /// Not in the reference: that JetStream has the scope `supercluster`. Also on a route.
+  bool martlet_supercluster = false;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
 

@@ -213,6 +213,18 @@ bool Checkpoint::TakesChange(bool journaled) const {
 
 bool Checkpoint::SaveChange(std::string_view change) { return WriteEncoded(EncodeChange(change)); }
 
+bool Checkpoint::SyncChange(std::string_view change, const std::function<std::string()>& whole) {
+  if (!TakesChange(false)) {
+    if (!Save(whole(), true)) return false;
+    tail_ = encoded_;
+    return true;
+  }
+  const std::unique_ptr<File> file = disk_.Open(PathOf(tail_.copy), Disk::Mode::kExisting);
+  if (file != nullptr && SaveChange(change) && file->Sync()) return true;
+  tail_ = {};
+  return false;
+}
+
 void Checkpoint::StageChange(std::string_view change) {
   staged_ = EncodeChange(change);
   journal_->Add(PathOf(encoded_.copy), encoded_.offset - staged_.size(), staged_, true);

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -76,6 +77,8 @@ class Checkpoint {
   /// As Save() without a sync, and as Stage(). REQUIRES: TakesChange().
   bool SaveChange(std::string_view change);
   void StageChange(std::string_view change);
+  /// Durably saves the change if that may follow the last text, or else the `whole` new text.
+  bool SyncChange(std::string_view change, const std::function<std::string()>& whole);
 
   /// The path of a checkpoint, if the name in a directory is that of one of its files.
   static std::string_view NameOf(std::string_view file);

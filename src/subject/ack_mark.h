@@ -26,6 +26,11 @@ inline AckMark AckMarkOfDomain(std::string_view domain) {
   return (static_cast<AckMark>(base::HashBytes(domain, 0)) & kUsed) + 1;
 }
 
+/// 0 for an empty name, as without gateways.
+inline AckMark AckMarkOfCluster(std::string_view name) {
+  return name.empty() ? 0 : AckMarkOfDomain(DomainOfCluster(name));
+}
+
 /// Calls `each(front, zeros, rest)` for the numbers of an AckSubject::rest. The first has the names
 /// of the stream and the consumer in front.
 template <class Each>
@@ -43,7 +48,7 @@ void ForEachAckNumber(std::string_view rest, Each each) {
 
 inline AckMark AckMarkOf(std::string_view subject) {
   const std::optional<AckSubject> ack = AckSubject::Parse(subject);
-  if (!ack || ack->is_long) return 0;
+  if (!ack || !ack->cluster.empty()) return 0;
   AckMark mark = 0;
   unsigned shift = 0;
   ForEachAckNumber(ack->rest, [&](std::string_view, size_t zeros, std::string_view) {

@@ -40,7 +40,7 @@ std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size
   return members;
 }
 
-void AddJetStream(const std::vector<Node*>& members, Chance& chance) {
+void AddJetStream(const std::vector<Node*>& members, const char* settings, Chance& chance) {
   const Time sync_time = chance.Spread(100 * kMicrosecond, 3 * kMillisecond);
   const bool is_mixed = chance.OneIn(4);
   const int shards = chance.Pick({1, 1, 2});
@@ -48,20 +48,42 @@ void AddJetStream(const std::vector<Node*>& members, Chance& chance) {
   for (Node* const node : members) {
     node->host.disk.sync_time = sync_time;
     node->config += absl::Substitute(
-        "jetstream {store_dir: \"/store\", domain: a, shards: $0$1}\nmqtt {listen: \"$2:$3\"}\n",
-        is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort);
+        "jetstream {store_dir: \"/store\", $4, shards: $0$1}\nmqtt {listen: \"$2:$3\"}\n",
+        is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort, settings);
   }
 }
 
 // Links get short pings, since an idle one learns of a power cut only by them.
-void AddGateway(const std::vector<Node*>& members, const std::vector<Node*>& others) {
-  for (Node* const node : members) {
-    node->config += absl::Substitute(
-        "gateway {name: $0, ping_interval: \"5s\", listen: \"$1:7222\", gateways: [{name: $2, "
-        "urls: $3}]}\n",
-        node->host.name.front(), node->host.Address(), others[0]->host.name.front(),
-        Urls(others, 7222));
+void AddGateways(const std::vector<std::vector<Node*>>& clusters) {
+  std::string all;
+  for (const std::vector<Node*>& members : clusters)
+    all += absl::Substitute("{name: $0, urls: $1}\n", members[0]->host.name.front(),
+                            Urls(members, 7222));
+  for (const std::vector<Node*>& members : clusters) {
+    for (Node* const node : members) {
+      node->config += absl::Substitute(
+          "gateway {name: $0, ping_interval: \"5s\", listen: \"$1:7222\", gateways: [$2]}\n",
+          node->host.name.front(), node->host.Address(), all);
+    }
   }
+}
+
+// Regions have as many stores, so that a stream fits into each.
+void AddRegions(Deployment& deployment, Chance& chance) {
+  const int stores = chance.Pick({1, 3});
+  deployment.domain = "hub";
+  std::vector<std::vector<Node*>> clusters;
+  for (const char* const name : {"a", "b", "c"}) {
+    if (*name == 'c' && chance.OneIn(3)) break;
+    clusters.push_back(
+        AddCluster(deployment, name, stores > 1 && chance.OneIn(6) ? 4 : stores, chance));
+    deployment.regions.emplace_back(clusters.back().begin(), clusters.back().begin() + stores);
+    AddJetStream(deployment.regions.back(), "domain: hub, scope: supercluster", chance);
+  }
+  if (chance.OneIn(4)) clusters.push_back(AddCluster(deployment, "e", 1, chance));
+  AddGateways(clusters);
+  deployment.home = deployment.regions[0];
+  deployment.behind_gateway = deployment.regions[1];
 }
 
 void AddLeafLinks(const std::vector<Node*>& leaves, const std::vector<Node*>& hub,
@@ -100,21 +122,24 @@ const Accounts& Deployment::AccountsOf(const Node& node) const {
   return std::ranges::count(leaves, &node) > 0 ? leaf_accounts : accounts;
 }
 
-Deployment::Deployment(Chance chance, bool uses_jwts) {
+Deployment::Deployment(Chance chance, bool uses_jwts, bool is_supercluster) {
   // Some deployments have most features, since the faults are where they meet.
   const bool is_rich = chance.OneIn(5);
   const auto has = [&](uint64_t odds) { return is_rich ? !chance.OneIn(4) : chance.OneIn(odds); };
-  const std::vector<Node*> members = home =
-      AddCluster(*this, "a", is_rich ? 4 : chance.Pick({1, 1, 3, 3, 3, 3, 4, 5}), chance);
-  if (home.size() > 3 && has(2)) home.pop_back();
-  AddJetStream(home, chance);
-  if (home.size() > 1 && has(4)) {
-    behind_gateway = AddCluster(*this, "b", chance.Pick({1, 2}), chance);
-    AddGateway(members, behind_gateway);
-    AddGateway(behind_gateway, members);
-    if (has(2)) {
-      for (Node* const node : behind_gateway)
-        node->config += "jetstream {store_dir: \"/store\", shards: 1}\n";
+  if (is_supercluster) {
+    AddRegions(*this, chance);
+  } else {
+    const std::vector<Node*> members = home =
+        AddCluster(*this, "a", is_rich ? 4 : chance.Pick({1, 1, 3, 3, 3, 3, 4, 5}), chance);
+    if (home.size() > 3 && has(2)) home.pop_back();
+    AddJetStream(home, "domain: a", chance);
+    if (home.size() > 1 && has(4)) {
+      behind_gateway = AddCluster(*this, "b", chance.Pick({1, 2}), chance);
+      AddGateways({members, behind_gateway});
+      if (has(2)) {
+        for (Node* const node : behind_gateway)
+          node->config += "jetstream {store_dir: \"/store\", shards: 1}\n";
+      }
     }
   }
   const bool has_leaves = has(5);
@@ -127,7 +152,8 @@ Deployment::Deployment(Chance chance, bool uses_jwts) {
   SetDelays(all, chance);
   if (uses_jwts) Trace("plan", accounts.config);
   for (Node* const node : all) {
-    if (node->host.name[0] != 'a') node->api_prefix = "$JS.a.API.";
+    if (is_supercluster ? node->host.name[0] == 'l' : node->host.name[0] != 'a')
+      node->api_prefix = "$JS." + domain + ".API.";
     Trace("plan", node->config);
     node->config += kCommon + AccountsOf(*node).config;
   }

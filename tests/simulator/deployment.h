@@ -12,10 +12,15 @@ namespace martlet::simulator {
 
 /// Leaf nodes link only APP.
 struct Deployment {
-  Deployment(Chance chance, bool uses_jwts);
+  Deployment(Chance chance, bool uses_jwts, bool is_supercluster);
 
   /// Leaf nodes have theirs in the configuration.
   const Accounts& AccountsOf(const Node& node) const;
+
+  /// Of any region.
+  const std::vector<Node*>& PickStores(Chance& chance) const {
+    return regions.empty() ? home : regions[chance.Bits() % regions.size()];
+  }
 
   Accounts accounts = Accounts::InConfig();
   const Accounts leaf_accounts = Accounts::InConfig();
@@ -24,6 +29,9 @@ struct Deployment {
   /// The servers with the streams and MQTT. Their cluster may have one more without either.
   std::vector<Node*> home;
   std::vector<Node*> behind_gateway;
+  /// The clusters with one JetStream, from `home` on. Empty: it has the scope `cluster`.
+  std::vector<std::vector<Node*>> regions;
+  std::string domain = "a";
   std::vector<Node*> leaves;
   std::vector<Node*> all;
 };

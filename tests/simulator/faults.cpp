@@ -106,11 +106,24 @@ class Fault {
       text += " " + other->host.name;
     }
     Begin(text);
-    for (Link* const link : links) ++link->cuts;
-    Last();
-    for (Link* const link : links) --link->cuts;
+    CutMeanwhile(links);
   }
 
+  void CutRegion() {
+    std::vector<Link*> links;
+    const char own = node_.host.name[0];
+    const char spared = chance_.Pick({'a', 'b', 'c', own, own, own});
+    for (Node* const inside : world_.deployment.all) {
+      for (Node* const other : world_.deployment.all) {
+        if (inside->host.name[0] == own && other->host.name[0] != own &&
+            other->host.name[0] != spared)
+          links.insert(links.end(),
+                       {&inside->host.LinkTo(other->host), &other->host.LinkTo(inside->host)});
+      }
+    }
+    Begin(std::string("region reaches only ") + spared);
+    CutMeanwhile(links);
+  }
   void CutLink() {
     const std::vector<Node*>& home = world_.deployment.home;
     Host& other = home[home[0] == &node_ ? 1 : 0]->host;
@@ -179,6 +192,11 @@ class Fault {
     Trace("FAULT", text_ + " ends");
   }
 
+  void CutMeanwhile(const std::vector<Link*>& links) {
+    for (Link* const link : links) ++link->cuts;
+    Last();
+    for (Link* const link : links) --link->cuts;
+  }
   template <class Value>
   void SetMeanwhile(Value& setting, Value value) {
     const Value before = std::exchange(setting, value);
@@ -238,6 +256,7 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   add(std::span(kPlannedKinds).first(planned),
       world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
   if (world.has_failures()) add(kFailureKinds, chance.Between(1, 4));
+  if (world.has_failures() && !world.deployment.regions.empty()) kinds.push_back(&Fault::CutRegion);
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
   return kinds;
 }
@@ -285,8 +304,8 @@ void InjectFaults(World& world, Chance& chance) {
       // The manual asks for one member at a time.
       if (kind == &Fault::Restart && world.is_upgrading) nodes.clear();
       if (kind == &Fault::Upgrade && taken.contains(world.without_clients)) nodes.clear();
-    } else if (std::ranges::count(kFailureKinds, kind) > 0) {
-      if (chance.OneIn(odds_of_cluster)) nodes = world.deployment.home;
+    } else if (std::ranges::count(kFailureKinds, kind) > 0 || kind == &Fault::CutRegion) {
+      if (chance.OneIn(odds_of_cluster)) nodes = world.deployment.PickStores(chance);
       world.first_failure = std::min(world.first_failure, Now());
       world.calm_from = kNever;
     }

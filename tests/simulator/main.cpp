@@ -25,8 +25,10 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seeds N        how many (default 1)
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
-  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk or dashboard
+  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk, dashboard
+                   or names
   --operator       operator mode, which every fifth seed has anyway
+  --supercluster   one JetStream in several regions, which every seventh seed has anyway
   --ignore-syncs   disks lie, which the checks must notice
   --trace          print the plan, faults, logs and answers
   --traffic        also print all bytes
@@ -64,6 +66,8 @@ bool ReadArguments(char** words, Arguments& arguments) {
       arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
     } else if (name == "--operator") {
       arguments.run.uses_jwts = true;
+    } else if (name == "--supercluster") {
+      arguments.run.is_supercluster = true;
     } else if (name == "--ignore-syncs") {
       arguments.run.ignores_syncs = true;
     } else if (*words == nullptr || !ReadOption(name, *words++, arguments)) {

@@ -110,7 +110,8 @@ void RunWorld(Chance& chance, const RunOptions& options) {
                                      Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
                                      Faults::kAll, Faults::kAll, Faults::kAll});
   World world(chance.Fork(), options.faults.value_or(faults),
-              options.uses_jwts || options.seed % 5 == 0);
+              options.uses_jwts || options.seed % 5 == 0,
+              options.is_supercluster || options.seed % 7 == 0);
   StartServers(world, chance, options);
   PushAccounts(world, chance);
   std::vector<HeapUse> at_start(world.deployment.all.size());

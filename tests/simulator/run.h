@@ -15,6 +15,7 @@ struct RunOptions {
   std::optional<Faults> faults;
   std::string_view workload;
   bool uses_jwts = false;
+  bool is_supercluster = false;
   bool ignores_syncs = false;
 };
 

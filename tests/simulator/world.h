@@ -31,8 +31,8 @@ struct World {
     }
   };
 
-  World(Chance chance, Faults its_faults, bool uses_jwts)
-      : deployment(chance.Fork(), uses_jwts), faults(its_faults) {
+  World(Chance chance, Faults its_faults, bool uses_jwts, bool is_supercluster)
+      : deployment(chance.Fork(), uses_jwts, is_supercluster), faults(its_faults) {
     if (faults == Faults::kPlanned && deployment.all == deployment.home &&
         deployment.home.size() > 1 && chance.OneIn(3))
       without_clients = chance.Pick(deployment.home);
@@ -43,9 +43,9 @@ struct World {
   }
 
   bool has_failures() const { return faults >= Faults::kOne; }
-  /// Whether it is a member that only ever loses one other.
+  /// Whether it is a member that only ever loses one other. Other regions may answer through that.
   bool IsSpared(const Node& node) const {
-    return failure == Failure::kOutage && &node != victim &&
+    return failure == Failure::kOutage && deployment.regions.empty() && &node != victim &&
            std::ranges::count(deployment.home, &node) > 0;
   }
 

@@ -36,6 +36,17 @@ absl::Status Planner::FindLinkApi() {
     crosses_gateway_ = info.ok() && ReadAnswer(*info).status.ok();
     if (api.empty() && crosses_gateway_) api = by_name;
   }
+  const bool is_shared = target.body.Text("martlet_scope") == "supercluster";
+  if (crosses_gateway_ && is_shared && source.body.Text("martlet_scope") == "supercluster") {
+    return absl::FailedPreconditionError(
+        "both clusters are one JetStream. To move a stream, change its placement.cluster");
+  }
+  if (!gateway.empty() && !is_shared) {
+    options_.print(
+        "note: the target's jetstream.scope is cluster, so clients in other clusters need the "
+        "domain " +
+        subject::DomainOfCluster(gateway) + ". With supercluster they need none");
+  }
   if (api.empty() && source.body.Text("domain").empty() && !gateway.empty()) {
     return absl::FailedPreconditionError(
         "the source has no JetStream domain, and is in no other cluster whose JetStream answers "

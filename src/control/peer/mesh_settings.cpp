@@ -8,6 +8,7 @@
 #include "base/net_address.h"
 #include "base/url.h"
 #include "delivery/accounts.h"
+#include "subject/supercluster.h"
 
 namespace martlet::control {
 namespace {
@@ -85,6 +86,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
       cluster::ParseCompression(from.compression).value_or(cluster::CompressionMode::kAccept);
   settings.compression.rtt_thresholds = from.rtt_thresholds;
   settings.accounts = AccountNames(options);
+  settings.shares_streams = subject::SharesStreams(options);
   settings.awaits_mesh = AwaitsMesh(options);
   return settings;
 }
@@ -105,6 +107,7 @@ gateway::Settings GatewaySettingsOf(const session::ServerSettings& server, uint1
           .address = GatewayAddress(options.gateway, port),
           .password_is_hashed = auth::IsBcrypt(options.gateway.password),
           .has_store = options.jetstream.enabled,
+          .shares_streams = subject::SharesStreams(options),
           .has_routes = options.cluster.port != 0 && !options.cluster.routes.empty(),
           .connect_error_reports = options.connect_error_reports,
           .reconnect_error_reports = options.reconnect_error_reports};

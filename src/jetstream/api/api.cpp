@@ -7,6 +7,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/headers.h"
 #include "jetstream/strands.h"
+#include "jetstream/supercluster/requests.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -218,6 +219,10 @@ RequestTarget TargetOf(const Incoming& message) {
   return target;
 }
 
+std::string WithoutDomain(std::string_view subject) {
+  return std::string(kPrefix).append(OperationIn(subject));
+}
+
 bool IsForServer(std::string_view subject) {
   return std::ranges::any_of(kApiSubjects, [operation = OperationIn(subject)](const char* filter) {
     return subject::Matches(filter, operation);
@@ -245,6 +250,9 @@ bool PerformRequest(Account& account, Context& context, const Incoming& message,
                            {.strict = context.settings.options.strict}};
   if (!HasApiLevel(message.headers)) {
     answer.Refuse({10185, "JetStream minimum api level required", 412}, endpoint->always);
+  } else if (endpoint->perform != &CreateStream && endpoint->perform != &RestoreStream &&
+             SeekInOtherClusters(request, refusal)) {
+    answer.Defer();
   } else if (refusal) {
     answer.Refuse(refusal, endpoint->always);
   } else if ((endpoint->traits & kNeedsCluster) != 0 && !request.registry().places_streams()) {

@@ -58,7 +58,8 @@ class ApiAnswer {
   /// Its client may now use new subjects. Those of a consumer reach this cluster anyway.
   Barrier barrier() const {
     if (failed_ || are_subjects_known_) return Barrier::kNone;
-    if (type_ == "stream_create" || type_ == "stream_update") return Barrier::kClusters;
+    if (type_ == "stream_create" || type_ == "stream_update" || type_ == "stream_restore")
+      return Barrier::kClusters;
     return type_ == "consumer_create" ? Barrier::kMembers : Barrier::kNone;
   }
   void set_subjects_known() { are_subjects_known_ = true; }
@@ -125,6 +126,8 @@ struct RequestTarget {
 };
 RequestTarget TargetOf(const Incoming& message);
 
+/// Of a subject of the API.
+std::string WithoutDomain(std::string_view subject);
 /// Whether one of kApiSubjects matches this subject of the API.
 bool IsForServer(std::string_view subject);
 

@@ -7,6 +7,7 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
+#include "jetstream/supercluster/requests.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -81,6 +82,8 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
       return answer.Fail({10128, "Stream name can not contain path separators"});
     }
     if (request.registry().DeferForServers(request, config.replicas, answer)) return;
+    auto claim = ClaimStream(request, config, answer);
+    if (answer.deferred() || answer.failed()) return;
     Context& context = request.context;
     if (ApiError error = CheckRestoreHere(request, config))
       return FailOrAwaitCluster(request, error, answer);
@@ -93,6 +96,7 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     if (!restore->Begin()) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
     }
+    restore->set_claim(std::move(claim));
     subject = restore->subject();
     context.tasks.push_back(std::move(restore));
   };

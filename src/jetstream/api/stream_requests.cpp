@@ -12,6 +12,8 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/own_metadata.h"
 #include "jetstream/replication/notes.h"
+#include "jetstream/supercluster/remote_streams.h"
+#include "jetstream/supercluster/requests.h"
 #include "subject/cluster_scope.h"
 #include "subject/subject.h"
 
@@ -222,6 +224,11 @@ ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config) 
   // One from before the gateways stays changeable.
   const auto before = request.account.listing().Find(config.name).config;
   if (before != nullptr && before->placement == config.placement) return {};
+  if (request.context.settings.shares_streams()) {
+    if (before != nullptr && TargetOf(request.message).type == "stream_create") return NameInUse();
+    return {10005, "no suitable peers for placement, this is cluster " + base::GoQuote(own) +
+                       ": move a stream with 'martlet jetstream migrate'"};
+  }
   return {10005,
           "no suitable peers for placement, each cluster has its own JetStream and this is " +
               base::GoQuote(own) + ": use the domain " +
@@ -259,6 +266,9 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
   json.Member("errors", usage.errors);
   json.EndObject();
   if (is_tiered) WriteTiers(account, usage, json);
+  json.OptionalMember(
+      "martlet_scope",
+      std::string_view(request.context.settings.shares_streams() ? "supercluster" : ""));
   if (asks_capacity) {
     json.OptionalMember("martlet_gateway", request.context.settings.gateway_name);
     json.Key("martlet_capacity");
@@ -272,6 +282,8 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (config.name.find_first_of("/\\") != std::string::npos) {
     return answer.Fail({10128, "Stream name can not contain path separators"});
   }
+  const auto claim = ClaimStream(request, config, answer);
+  if (answer.deferred() || answer.failed()) return;
   if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
   if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
   request.registry().Create(request, config, config.pedantic, answer);
@@ -282,6 +294,8 @@ void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
   if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
   if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
+  const auto claim = ClaimStream(request, config, answer);
+  if (answer.deferred() || answer.failed()) return;
   request.registry().Update(request, config, config.pedantic, answer);
 }
 
@@ -290,8 +304,9 @@ void ListStreamNames(const ApiRequest& request, ApiAnswer& answer) {
   PageRequest page;
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
-  const std::vector<std::string> found =
+  std::vector<std::string> found =
       read ? Matching(request.account, page.subject) : std::vector<std::string>();
+  if (read && !RemoteStreams(request).AddNames(page.subject, found)) return answer.Defer();
   const size_t offset = WritePage(page, found.size(), read ? kNamesMax : 0, json);
   json.Key("streams");
   if (offset == found.size()) return json.Null();
@@ -308,21 +323,24 @@ void ListStreams(const ApiRequest& request, ApiAnswer& answer) {
   json::Writer& json = answer.json();
   const bool read = !request.HasObject() || ReadBody(request, answer, page);
   const Account& account = request.account;
-  const std::vector<std::string> found =
+  std::vector<std::string> found =
       read ? account.listing().Names(page.subject) : std::vector<std::string>();
+  RemoteStreams remote(request);
+  if (read && !remote.AddNames(page.subject, found)) return answer.Defer();
   const size_t offset = WritePage(page, found.size(), read ? kStreamsMax : 0, json);
   json.Key("streams");
   if (!read) return json.Null();
   const std::span<const std::string> rest = std::span(found).subspan(offset);
   const std::vector<std::string> names(rest.begin(),
                                        rest.first(std::min(rest.size(), kStreamsMax)).end());
-  const auto texts = request.registry().Describe(request.context, account, names);
+  auto texts = request.registry().Describe(request.context, account, names);
+  remote.Describe(names, texts);
   std::vector<std::string> silent;
   json.BeginArray();
   for (size_t i = 0; i < names.size(); ++i) {
     if (texts[i]) {
       json.Json(*texts[i]);
-    } else if (account.listing().Find(names[i]).config != nullptr) {
+    } else if (account.listing().Find(names[i]).config != nullptr || remote.Has(names[i])) {
       silent.push_back(names[i]);
     }
   }

@@ -170,6 +170,8 @@ Task::Progress StreamRestore::Finish(const Chunk& chunk, ApiError error) {
     context_.host.Report(base::LogLevel::kWarning,
                          std::string("Restore of ").append(label).append(": ") + fault);
   }
+  if (!error && claim_ != nullptr && claim_->is_void)
+    error = RestoreFailed("the meta leader has changed, try again");
   Stream* stream = nullptr;
   if (!error) {
     account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));

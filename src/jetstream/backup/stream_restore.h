@@ -41,6 +41,7 @@ class StreamRestore final : public Task {
 
   Progress Continue() override;
   void Interrupt() override { is_interrupted_ = true; }
+  void set_claim(std::shared_ptr<const NameClaim> claim) { claim_ = std::move(claim); }
 
  private:
   struct Chunk {
@@ -61,7 +62,8 @@ class StreamRestore final : public Task {
 
   Account& account_;
   Context& context_;
-  const std::string client_;  // see ClientOf()
+  std::shared_ptr<const NameClaim> claim_;  // null: it needs none
+  const std::string client_;                // see ClientOf()
   const std::string subject_;
   const int64_t began_ns_;
   StreamDraft draft_;

@@ -12,17 +12,22 @@
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/stream.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::jetstream {
 namespace {
 
 template <class... Numbers>
-void AppendTokens(std::string& subject, Numbers... numbers) {
+void AppendTokens(std::string& subject, subject::AckMark mark, Numbers... numbers) {
   constexpr size_t kDigitsMax = 20;
-  std::array<char, sizeof...(numbers) * (1 + kDigitsMax)> text;
+  std::array<char, sizeof...(numbers) * (1 + subject::kAckZerosMax + kDigitsMax)> text;
   char* end = text.data();
   const auto append = [&](auto number) {
     *end++ = '.';
+    if (mark != 0) {
+      end = std::fill_n(end, mark & subject::kAckZerosMax, '0');
+      mark >>= subject::kAckMarkBits;
+    }
     end = std::to_chars(end, end + kDigitsMax, number).ptr;
   };
   (append(numbers), ...);
@@ -353,8 +358,8 @@ bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
   const uint64_t left = undelivered() - (next.again ? 0 : 1);
   std::string& ack = context_.text_buffer.assign("$JS.ACK.").append(shared_.scope());
-  AppendTokens(ack, next.deliveries, message.sequence, acks_.state().delivered().consumer + 1,
-               message.time_ns, left);
+  AppendTokens(ack, context_.settings.ack_mark, next.deliveries, message.sequence,
+               acks_.state().delivered().consumer + 1, message.time_ns, left);
   std::string headers;
   std::string_view shown_headers = message.headers;
   std::string_view body = message.body;

@@ -15,6 +15,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/replica_survey.h"
 #include "jetstream/replication/wire.h"
+#include "jetstream/supercluster/supercluster.h"
 #include "json/reader.h"
 #include "json/writer.h"
 #include "metrics/search.h"
@@ -300,6 +301,7 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
     if (shared == nullptr) shared = std::make_shared<SharedSubjects>();
     shared->Diagnose(asker, report.diagnoses);
   }
+  if (asker.engine.supercluster != nullptr) asker.engine.supercluster->Diagnose(report.diagnoses);
   Cluster* const cluster = asker.engine.cluster;
   if (cluster == nullptr) return DiagnoseAlone(asker, request, report);
   StopCheck check;

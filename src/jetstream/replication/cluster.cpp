@@ -6,6 +6,7 @@
 #include "jetstream/api/system_requests.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/strands.h"
+#include "jetstream/supercluster/supercluster.h"
 
 namespace martlet::jetstream {
 
@@ -166,6 +167,7 @@ void Cluster::WorkOnMeta() {
   meta().Work();
   meta_rescue().Work();
   meta_leader().Work();
+  if (engine_.supercluster != nullptr) engine_.supercluster->Work();
   if (member != meta().group().self()) status_.MarkOutdated();
   const bool is_current = meta().is_current();
   constexpr uint64_t kLagTicks = 10;

@@ -73,7 +73,8 @@ class ClusterStreams final : public StreamRegistry {
 
   void WriteGroup(const Context& context, json::Writer& json, std::string_view consumer,
                   int64_t consumer_replicas) const override {
-    if (context.replica == nullptr) return;
+    if (context.replica == nullptr)
+      return LocalRegistry().WriteGroup(context, json, consumer, consumer_replicas);
     WriteClusterInfo(*context.engine.cluster, *context.replica, json, consumer, consumer_replicas);
   }
 

@@ -10,6 +10,7 @@
 #include "jetstream/replication/shared_reads.h"
 #include "jetstream/replication/wire.h"
 #include "jetstream/stream/store_encryption.h"
+#include "jetstream/supercluster/supercluster.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -45,6 +46,8 @@ bool MetaGroup::Start(bool founds) {
   }
   MemberRecord member = NewMember(kFirstMetaGroup);
   if (founds) member.set_position({1, 1, {{member.id}, {}}});
+  if (founds && engine_.supercluster != nullptr)
+    state_.Apply(MetaChange{.directory = engine_.supercluster->store().ForFounding()});
   if (!Become(member)) return false;
   if (founds) engine_.host.OnFounded();
   return true;

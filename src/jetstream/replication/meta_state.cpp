@@ -123,7 +123,8 @@ MetaDelta::MetaDelta(MetaChange change, const MetaState& before)
     : revision(change.revision),
       servers(std::move(change.servers)),
       removed_servers(std::move(change.removed_servers)),
-      removed_streams(std::move(change.removed_streams)) {
+      removed_streams(std::move(change.removed_streams)),
+      directory(std::move(change.directory)) {
   for (const DurableChange& one : change.durables) {
     const auto changed = std::ranges::find(change.streams, one.key, &Assignment::key);
     if (changed != change.streams.end()) {
@@ -141,6 +142,7 @@ MetaDelta::MetaDelta(MetaChange change, const MetaState& before)
 void MetaState::Apply(const MetaDelta& delta) {
   const bool keeps_catalogs = former_catalogs_ == nullptr;
   revision_ = delta.revision;
+  if (delta.directory && keeps_catalogs) directory_.Apply(*delta.directory);
   for (const ServerId id : delta.removed_servers) servers_.erase(id);
   for (const ServerRecord& server : delta.servers) servers_[server.id()] = server;
   for (const StreamKey& key : delta.removed_streams) {
@@ -190,11 +192,13 @@ MetaChange MetaState::Whole() const {
   MetaChange whole = {.revision = revision_};
   for (const auto& [id, server] : servers_) whole.servers.push_back(server);
   for (const auto& [key, stream] : streams_) whole.streams.push_back(*stream);
+  if (!directory_.clusters().empty()) whole.directory = directory_.Whole();
   return whole;
 }
 
 MetaChange MetaState::Towards(MetaChange whole) const {
   for (const auto& [id, server] : servers_) whole.removed_servers.push_back(id);
+  if (!whole.directory) whole.directory = StreamDirectory().Whole();
   std::set<StreamKey> kept;
   for (const Assignment& stream : whole.streams) kept.insert(stream.key);
   for (const auto& [key, stream] : streams_) {

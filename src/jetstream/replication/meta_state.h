@@ -16,6 +16,8 @@
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream_catalog.h"
+#include "jetstream/stream_key.h"
+#include "jetstream/supercluster/stream_directory.h"
 #include "jetstream/totals.h"
 #include "raft/types.h"
 
@@ -24,20 +26,6 @@ namespace martlet::jetstream {
 using raft::GroupId;
 using raft::MemberId;
 using raft::ServerId;
-
-struct StreamKey {
-  using IsObject = void;
-  std::string account;
-  std::string name;
-
-  std::string Label() const { return account + " > " + name; }
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("account", self.account);
-    field("name", self.name);
-  }
-  friend auto operator<=>(const StreamKey&, const StreamKey&) = default;
-};
 
 struct ServerRecord {
   using IsObject = void;
@@ -205,10 +193,11 @@ struct MetaChange {
   std::vector<Assignment> streams = {};
   std::vector<StreamKey> removed_streams = {};
   std::vector<DurableChange> durables = {};
+  std::optional<DirectoryChange> directory = {};
 
   bool empty() const {
     return servers.empty() && removed_servers.empty() && streams.empty() &&
-           removed_streams.empty() && durables.empty();
+           removed_streams.empty() && durables.empty() && !directory;
   }
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -218,6 +207,7 @@ struct MetaChange {
     field("streams", self.streams);
     field("removed_streams", self.removed_streams);
     field.Optional("durables", self.durables);
+    field.Optional("directory", self.directory);
   }
 };
 
@@ -233,6 +223,7 @@ struct MetaDelta {
   std::vector<ServerId> removed_servers;
   std::vector<std::shared_ptr<const Assignment>> streams;
   std::vector<StreamKey> removed_streams;
+  std::optional<DirectoryChange> directory;
 };
 
 /// Tells the groups of streams from meta groups.
@@ -262,6 +253,8 @@ class MetaState {
   uint64_t revision() const { return revision_; }
   const std::map<ServerId, ServerRecord>& servers() const { return servers_; }
   const Streams& streams() const { return streams_; }
+  /// Of the supercluster. A copy on another shard has none.
+  const StreamDirectory& directory() const { return directory_; }
   /// Null if there is none, here and in the next three.
   std::shared_ptr<const Assignment> Find(const StreamKey& key) const;
   const ServerRecord* FindServer(ServerId id) const;
@@ -294,6 +287,7 @@ class MetaState {
   uint64_t revision_ = 0;
   std::map<ServerId, ServerRecord> servers_;
   Streams streams_;
+  StreamDirectory directory_;
   std::map<ServerId, ServerLoad> loads_;
   std::set<StreamKey> stranded_;
   std::set<StreamKey> incomplete_;

@@ -296,7 +296,8 @@ void RequestRouter::FollowMetaTerm() {
       kept.until = now + kKeepMs;
       // The note of a leader that was just elected lists only what it still remembered itself.
       const bool is_old = WallMs(cluster_) >= kept.heard_wall_ms + MetaRequests::kRememberedMs;
-      kept.is_own = !needs_receipt && !WasAway() && !is_old && !IsAnswered(*account, message);
+      kept.is_new_to_meta = !WasAway() && !is_old && !IsAnswered(*account, message);
+      kept.is_own = !needs_receipt && kept.is_new_to_meta;
       Keep(std::move(kept));
     }
   }
@@ -584,9 +585,16 @@ bool RequestRouter::Dispatch(Kept& kept) {
     PassOn(*account, target, decision.leader, ViewOf(*account, kept.request));
     return true;
   }
+  // An earlier meta leader may have forwarded it to the cluster that has the stream.
+  const bool is_harmless =
+      finds_no_stream &&
+      (kept.is_new_to_meta || cluster_.engine()
+                                  .directory.names()
+                                  .OwnerOf({account->name(), std::string(target.name)})
+                                  .empty());
   // A leader that this server did not know of may have performed it.
   const bool performs =
-      decision.action == Action::kPerform && (kept.is_own || target.repeats || finds_no_stream);
+      decision.action == Action::kPerform && (kept.is_own || target.repeats || is_harmless);
   if (!performs) decision.strand = kAccountStrand;
   StrandOf(*account, target, decision)
       .Post([this, account, performs, is_own = kept.is_own,

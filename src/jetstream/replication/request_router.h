@@ -97,6 +97,7 @@ class RequestRouter {
     bool may_lack_receipt = false;  // from the leader of its stream
     uint64_t heard_wall_ms = 0;     // in `recent_`
     uint64_t fence = 0;             // see AwaitsOwnCopy()
+    bool is_new_to_meta = false;    // no meta leader has had it
   };
   struct SystemWait {
     uint64_t key = 0;

@@ -7,6 +7,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/shared_reads.h"
+#include "jetstream/supercluster/supercluster.h"
 
 namespace martlet::jetstream {
 
@@ -79,6 +80,7 @@ void SharedMeta::Follow(const MetaDelta& delta) {
       replica->leadership.OnDeletionCommitted();
   }
   cluster_.state().Apply(delta);
+  if (engine_.supercluster != nullptr) engine_.supercluster->OnMetaChanged(delta);
   if (has_servers) {
     cluster_.servers().UpdateNode();
     cluster_.rejoin().Update();

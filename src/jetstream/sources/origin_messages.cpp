@@ -62,8 +62,8 @@ OriginRequest MakeConsumerRequest(const StreamSource& source, const Resumption& 
   }
 
   OriginRequest request;
-  request.subject =
-      source.external.value_or(ExternalStream()).api_prefix + ".CONSUMER.CREATE." + source.name;
+  request.subject = (source.external ? source.external->api_prefix : "$JS.API") +
+                    ".CONSUMER.CREATE." + source.name;
   // An exporter may allow only some filters.
   if (!config.filter.empty()) request.subject += "." + config.name + "." + config.filter;
   if (config.sourcing) AddHeader(request.headers, "Nats-Required-Api-Level", "4");

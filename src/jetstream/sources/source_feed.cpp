@@ -66,7 +66,18 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
     external_ = std::make_unique<ExternalOrigin>(*this, target);
 }
 
+void SourceFeed::FindRemoteOrigin() {
+  if (source_.external || target_.account().listing().FindTaken(source_.name) != nullptr) return;
+  if (context_.engine.directory.names().OwnerOf({context_.account_name, source_.name}).empty())
+    return context_.ArmAt(retry_timer_, context_.now() + kSecondNs);
+  Stop();
+  ++round_;
+  origin_created_ns_ = 0;
+  external_ = std::make_unique<ExternalOrigin>(*this, target_);
+}
+
 void SourceFeed::Fetch() {
+  if (external_ == nullptr && context_.settings.shares_streams()) FindRemoteOrigin();
   if (external_ != nullptr) {
     external_->Continue();
     if (external_->has_batch()) target_.sources().WantStore(*this);
@@ -238,7 +249,8 @@ void SourceFeed::WriteInfo(json::Writer& json) const {
   if (!exists && !error) {
     error = StreamNotFound();
     // In a supercluster of nats-server the name is enough.
-    if (const std::string& cluster = context_.settings.gateway_name; !cluster.empty()) {
+    if (const std::string& cluster = context_.settings.gateway_name;
+        !cluster.empty() && !context_.settings.shares_streams()) {
       error.text += " in cluster " + cluster +
                     "; for a stream of another cluster, set external.api to $JS.<cluster>.API";
     }

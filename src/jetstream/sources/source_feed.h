@@ -110,6 +110,8 @@ class SourceFeed {
   bool CopyAll(ApiError& error);
   std::string StoredSubject(std::string_view subject) const;
   void OnRetry();
+  /// Turns to the API if the origin is in another cluster of the same JetStream.
+  void FindRemoteOrigin();
   /// In a cluster. Returns false without one.
   bool SendEnd(const std::string& consumer);
 

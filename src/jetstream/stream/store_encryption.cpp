@@ -80,7 +80,8 @@ absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
               "JetStream cannot remove deleted files, which may not be encrypted: " + disk.error());
   }
   // At every start, because a plain text may have left its end behind a shorter encrypted one.
-  if (!store::Checkpoint(disk, kMetaCheckpoint).Encrypt() || !disk.SyncDirectory(".")) {
+  if (!store::Checkpoint(disk, kMetaCheckpoint).Encrypt() ||
+      !store::Checkpoint(disk, kDirectoryCheckpoint).Encrypt() || !disk.SyncDirectory(".")) {
     log.Write(base::LogLevel::kWarning,
               "JetStream cannot encrypt the state of the cluster: " + disk.error());
   }

@@ -12,6 +12,8 @@ namespace martlet::jetstream {
 
 /// The state of a replicated cluster, with the names and configurations of its streams.
 inline constexpr const char* kMetaCheckpoint = "meta";
+/// The streams of a supercluster, on a server without a meta group.
+inline constexpr const char* kDirectoryCheckpoint = "directory";
 
 /// Checks the configured key, and gives the disk its cipher. Call it before the journal is
 /// replayed. A wrong or missing key changes nothing.

@@ -9,6 +9,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_loader.h"
+#include "jetstream/supercluster/supercluster.h"
 #include "jetstream/upgrade/client_state.h"
 #include "jetstream/upgrade/kept_memory.h"
 
@@ -105,6 +106,7 @@ bool EngineHandover::has_tasks() const {
 // Without the subscriptions of a successor, all that clients send during the pause would find no
 // responder.
 bool EngineHandover::has_handed_over() const {
+  if (engine_.supercluster != nullptr && !engine_.supercluster->is_idle()) return false;
   return engine_.cluster == nullptr ||
          (engine_.cluster->has_handed_over() && engine_.strands->AllOf([](Strand& strand) {
            return strand.replica == nullptr || !strand.replica->relay.is_active();
@@ -126,6 +128,7 @@ void EngineHandover::Release() {
 bool EngineHandover::is_idle() const {
   if (engine_.strands->queued_bytes > 0 || engine_.loader->is_loading() ||
       !engine_.disk_failure.empty() ||
+      (engine_.supercluster != nullptr && !engine_.supercluster->is_idle()) ||
       (engine_.cluster != nullptr &&
        (engine_.cluster->router().kept() > 0 || engine_.cluster->receipts().needs_flush()))) {
     return false;

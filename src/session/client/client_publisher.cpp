@@ -24,6 +24,7 @@
 #include "subject/domain.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
+#include "subject/supercluster.h"
 
 namespace martlet::session {
 namespace {
@@ -269,7 +270,9 @@ bool ClientPublisher::TakeDomainAlias(const Message& message) {
   }
   Message mapped = message;
   mapped.subject = alias->subject;
-  if (accounts::IsDomainElsewhere(context_.versions.Find(message.account), options, alias->domain))
+  if (accounts::IsDomainElsewhere(context_.versions.Find(message.account), options,
+                                  alias->domain) ||
+      subject::KeepsOwnDomain(options, message.subject))
     mapped.subject = message.subject;
   if (Admit(mapped, !denied && (client_.HasPublishPermission(alias->subject) ||
                                 client_.HasPublishPermission(message.subject))) &&

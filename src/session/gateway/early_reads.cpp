@@ -19,7 +19,8 @@ bool EarlyReads::IsForOtherCluster(std::string_view subject) {
   if (!subject::IsPullOrDirectGet(subject)) return false;
   return std::ranges::any_of(directory_.Read(links_), [&](const LinkDirectory::Entry& link) {
     return alias ? link.gateway->ack_mark == subject::AckMarkOfDomain(alias->domain)
-                 : link.gateway->shares_plain.load(std::memory_order_relaxed);
+                 : link.gateway->shares_plain.load(std::memory_order_relaxed) ||
+                       link.gateway->shares_streams.load(std::memory_order_relaxed);
   });
 }
 

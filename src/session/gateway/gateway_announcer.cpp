@@ -28,6 +28,7 @@ bool GatewayAnnouncer::Allows(gateway::StreamTerms terms, std::string_view filte
 
 void GatewayAnnouncer::SetTerms(gateway::StreamTerms terms) {
   const gateway::StreamTerms before = std::exchange(terms_, terms);
+  if (terms.shares_plain == before.shares_plain && terms.has_domain == before.has_domain) return;
   board_.interest().ForEachKnownTo(*this, [&](const ClusterInterest::Wanted& wanted) {
     const bool is_allowed = Allows(terms, wanted.subject);
     if (is_allowed != Allows(before, wanted.subject)) Write(wanted, is_allowed);

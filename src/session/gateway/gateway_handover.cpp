@@ -35,6 +35,8 @@ void GatewaySession::Export(handover::Writer& out) {
   if (tls_ != nullptr) ExportTlsFacts(*tls_, out);
   awaited_pongs_.Export(out);
   out.Flag(role_.takes_passed_on);
+  out.Flag(shares_streams_);
+  out.Flag(keeps_domain_);
 }
 
 GatewaySession::Identity GatewaySession::ImportIdentity(handover::Reader& in) {
@@ -73,6 +75,9 @@ void GatewaySession::Import(handover::Reader& in) {
   }
   role_.takes_passed_on = fields.Flag();
   if (is_outbound()) interest_->peer().takes_passed_on = role_.takes_passed_on;
+  role_.streams.shares_streams = fields.Flag();
+  role_.streams.keeps_domain = fields.Flag();
+  SetStreamTerms(role_.streams);
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);
   context().timers.Arm(ping_timer_, ToMs(heartbeat_.awaits_pong() ? interval : interval / 2));

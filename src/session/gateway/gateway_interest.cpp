@@ -19,6 +19,8 @@ GatewayInterest::GatewayInterest(GatewaySession& link)
   peer_->ack_mark = subject::AckMarkOfDomain(domain_);
   peer_->takes_passed_on = link.role().takes_passed_on;
   ShardContext& context = link.context();
+  peer_->name = link.role().cluster;
+  peer_->has_own_mark = peer_->ack_mark == subject::AckMarkOfCluster(context.options->gateway.name);
   const subject::RouteKey key = context.NextRouteKey();
   wanted_ = Open(key, false);
   qualified_ = Open(key, true);

@@ -49,6 +49,14 @@ bool IsAboutOwnOf(const std::string& cluster, const Message& message, ShardConte
          });
 }
 
+// In the scope `supercluster`: whether it concerns a stream that this cluster keeps to itself.
+bool IsForLocalStream(const Message& message, ShardContext& context) {
+  std::string_view plain = subject::WithoutGatewayPrefix(message.subject);
+  if (subject::MqttNotice::Parse(plain)) plain = "$JS.API.DIRECT.GET.$MQTT_sess";
+  return plain.starts_with('$') && subject::FollowsStreamInterest(plain) &&
+         context.delivery->leaves().IsKeptLocal(message.account, plain);
+}
+
 }  // namespace
 
 void GatewaySession::OnMessage(const proto::RouteOp& op) {
@@ -145,14 +153,19 @@ void GatewaySession::PublishInspected(proto::RouteOp op, subject::AccountId acco
   // It may come from a leaf node of that cluster, and the server behind a route could not tell.
   if (op.subject.starts_with("$SYS.REQ.SERVER.") && op.subject.ends_with(".UPGRADE"))
     return context().stats.refused.Add();
-  if (!shares_plain_ && subject::IsMqttCopy(op.subject)) op.reply = {};
-  if (!own_domain_.empty() && IsAboutOwnOf(role_.cluster, message, context())) return;
+  const bool is_twin = shares_streams_ && IsForLocalStream(message, context());
+  if (is_twin && subject::IsClusterScoped(op.subject)) return context().stats.refused.Add();
+  if ((!shares_plain_ || is_twin) && subject::IsMqttCopy(op.subject)) op.reply = {};
+  if (!own_domain_.empty() && (!shares_streams_ || is_twin) &&
+      IsAboutOwnOf(role_.cluster, message, context()))
+    return;
   PublishAdmitted(op, account, memory, true);
 }
 
 // True: the subject names this cluster's JetStream, and plain_subject_ is what it means here.
 bool GatewaySession::Unqualify(std::string_view subject) {
   return !own_domain_.empty() &&
+         !(keeps_domain_ && subject::IsStreamRequestIn(own_domain_, subject)) &&
          (subject::Unqualify(subject, own_domain_, plain_subject_) ||
           subject::Unqualify(subject, context().options->jetstream.domain, plain_subject_));
 }
@@ -182,7 +195,11 @@ void GatewaySession::PublishAdmitted(proto::RouteOp op, subject::AccountId accou
   if (subject::HasGatewayPrefix(op.subject)) return replies.Return(message, source);
 
   // It has come for the filter of the whole domain, which names no groups, and to no other cluster.
-  const bool is_request = !own_domain_.empty() && message.subject.starts_with("$JS.API.");
+  const bool is_request =
+      !own_domain_.empty() &&
+      (message.subject.starts_with("$JS.API.") ||
+       subject::IsStreamRequestIn(own_domain_, message.subject)) &&
+      (is_qualified || !shares_streams_ || !subject::IsPullOrDirectGet(message.subject));
   if (!Publish(message, is_request ? std::nullopt : std::optional(op.queues), source, memo) &&
       is_request) {
     AnswerNoResponders(message);

@@ -69,8 +69,12 @@ void GatewaySession::SetStreamTerms(gateway::StreamTerms terms) {
   role_.streams = terms;
   shares_plain_ = terms.shares_plain;
   own_domain_ = terms.has_domain ? subject::DomainOfCluster(context().options->gateway.name) : "";
-  if (interest_ != nullptr)
+  shares_streams_ = terms.shares_streams;
+  keeps_domain_ = terms.keeps_domain;
+  if (interest_ != nullptr) {
     interest_->peer().shares_plain.store(terms.shares_plain, std::memory_order_relaxed);
+    interest_->peer().shares_streams.store(terms.shares_streams, std::memory_order_relaxed);
+  }
   if (announcer_ != nullptr) announcer_->SetTerms(terms);
 }
 

@@ -39,8 +39,7 @@ ReplyRouter::ReplyRouter(ShardContext& context, const LinkDirectory& directory)
       directory_(directory),
       own_prefix_("_GR_." + HashOf(context.options->gateway.name) + "." +
                   HashOf(context.settings->info.server_id) + "."),
-      own_mark_(subject::AckMarkOfDomain(subject::DomainOfCluster(context.options->gateway.name))) {
-}
+      own_mark_(subject::AckMarkOfCluster(context.options->gateway.name)) {}
 
 std::string ReplyRouter::HashOf(std::string_view name) {
   return auth::ShortHash(name).substr(0, kReplyHashBytes);
@@ -183,6 +182,19 @@ void ReplyRouter::Return(Message message, const Source& source) {
   if (!context_.delivery->PublishAs(message, anew,
                                     context_.cache.Match(message.account, message.subject)))
     context_.stats.lost_interest.Add();
+}
+
+// The caller may be in a third cluster, whose interest has only reached this one.
+bool ReplyRouter::SendToCluster(std::string_view cluster, Message message) {
+  for (const LinkDirectory::Entry& link : links()) {
+    if (link.gateway->name != cluster) continue;
+    const std::string reply = own_prefix_ + std::string(message.reply);
+    if (!message.reply.empty() && !subject::HasGatewayPrefix(message.reply)) message.reply = reply;
+    Send(link.key, message,
+         {.client = nullptr, .id = 0, .shard = context_.shard, .origin = Origin::kServer});
+    return true;
+  }
+  return false;
 }
 
 void ReplyRouter::Send(subject::RouteKey key, const Message& message, const Source& source) {

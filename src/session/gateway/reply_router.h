@@ -51,6 +51,10 @@ class ReplyRouter {
   /// or a link.
   void Return(Message message, const Source& source);
 
+  /// Sends the server's own message to one cluster, whatever its interest. False: there is no link.
+  bool SendToCluster(std::string_view cluster, Message message);
+  const LinkDirectory::Entries& links() { return directory_.Read(links_); }
+
   /// Forgets all callers.
   void Close();
   void Export(handover::Writer& out) const;

@@ -16,6 +16,7 @@
 #include "session/trace/traced_runs.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
+#include "subject/supercluster.h"
 
 namespace martlet::session {
 namespace {
@@ -124,7 +125,8 @@ void LeafPublisher::PublishInspected(Message message) {
                          "Publish Violation - Subject " + base::GoQuote(alias->subject));
     }
     const accounts::Version* const version = context_.versions.Find(role_.account);
-    if (!accounts::IsDomainElsewhere(version, *context_.options, alias->domain))
+    if (!accounts::IsDomainElsewhere(version, *context_.options, alias->domain) &&
+        !subject::KeepsOwnDomain(*context_.options, message.subject))
       message.subject = alias->subject;
   }
   // The peer knows neither the groups behind the alias nor the relay for another cluster.

@@ -9,6 +9,7 @@
 #include "session/mqtt/mqtt_session.h"
 #include "session/mqtt/publication.h"
 #include "subject/domain.h"
+#include "subject/supercluster.h"
 
 namespace martlet::session {
 namespace {
@@ -92,7 +93,8 @@ std::string MqttAccount::PresenceSubject(std::string_view hash) const {
 }
 
 bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {
-  if (reply.sequence == 0) return false;
+  if (reply.sequence == 0 || (has_local_streams_ && subject::SharesStreams(*context().options)))
+    return false;
   // Without a JetStream or a domain of its own, the server cannot know the right one.
   if (domain_token_.empty()) return has_local_streams_ && !reply.domain.empty();
   return reply.domain != std::string_view(domain_token_).substr(0, domain_token_.size() - 1);

@@ -9,6 +9,7 @@
 #include "delivery/delivery.h"
 #include "delivery/gateway_choice.h"
 #include "delivery/leaf_peer.h"
+#include "session/gateway/gateway_context.h"
 #include "subject/reserved.h"
 
 namespace martlet::shard {
@@ -16,7 +17,10 @@ namespace {
 
 bool MaySendTo(const subject::Filter& of_leaf, std::string_view subject) {
   const delivery::LeafPeer& peer = delivery::PeerOf(of_leaf);
-  if (peer.gateway != nullptr) return delivery::MayCross(*peer.gateway, subject);
+  if (peer.gateway != nullptr)
+    return delivery::MayCross(*peer.gateway, subject) &&
+           !(delivery::SeeksSharedStream(*peer.gateway, subject) &&
+             delivery::IsApiOfServer(of_leaf));
   return peer.rules == nullptr || peer.import != nullptr || peer.rules->Sends(subject);
 }
 
@@ -117,6 +121,20 @@ bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subje
     }
   }
   return false;
+}
+
+std::vector<jetstream::ClusterLink> StreamInterest::ClusterLinks() {
+  std::vector<jetstream::ClusterLink> links;
+  for (const auto& link : context_.gateway->replies.links())
+    links.push_back(
+        {link.gateway->name, true, link.gateway->shares_streams.load(std::memory_order_relaxed)});
+  const GatewayOptions& own = context_.options->gateway;
+  for (const RemoteGatewayOptions& listed : own.remotes) {
+    if (listed.name != own.name &&
+        std::ranges::count(links, listed.name, &jetstream::ClusterLink::name) == 0)
+      links.push_back({listed.name});
+  }
+  return links;
 }
 
 bool StreamInterest::IsBehindGateway(subject::AccountId account, const std::string& api) {

@@ -30,6 +30,7 @@ class StreamInterest {
   /// This server's gateways that lead to subscribers of the subjects.
   std::vector<subject::RouteKey> GatewaysTo(subject::AccountId account,
                                             const std::vector<std::string_view>& subjects);
+  std::vector<jetstream::ClusterLink> ClusterLinks();
   bool IsBehindGateway(subject::AccountId account, const std::string& api);
   uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out);
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,

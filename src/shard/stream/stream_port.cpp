@@ -18,6 +18,8 @@
 #include "delivery/accounts.h"
 #include "delivery/delivery.h"
 #include "raft/types.h"
+#include "session/gateway/gateway_context.h"
+#include "session/owned_message.h"
 #include "shard/shard.h"
 #include "shard/stream/open_store.h"
 #include "shard/stream/stream_report.h"
@@ -33,10 +35,9 @@ static_assert(config::kStreamShardsMax <= proto::kRaftShardsMax);
 static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
 
 // For a consumer of the same name in another cluster.
-bool IsAckForOthers(std::string_view subject, const Options& options) {
+bool IsAckForOthers(std::string_view subject, subject::AckMark own) {
   const subject::AckMark mark = subject::AckMarkOf(subject);
-  return mark != 0 &&
-         mark != subject::AckMarkOfDomain(subject::DomainOfCluster(options.gateway.name));
+  return mark != 0 && mark != own;
 }
 
 uint64_t DrawSeed() {
@@ -46,15 +47,18 @@ uint64_t DrawSeed() {
 
 jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOptions options) {
   const session::ServerSettings& server = *context.settings;
-  jetstream::Settings settings = {.options = Complete(std::move(options)),
-                                  .server_name = server.info.server_name,
-                                  .cluster_name = server.info.cluster,
-                                  .gateway_name = server.options.gateway.name,
-                                  .server_tags = server.options.server_tags,
-                                  .system_account_name = server.options.system_account,
-                                  .max_payload_bytes = server.options.max_payload_bytes,
-                                  .max_pending_bytes = server.options.max_pending_bytes,
-                                  .has_uplinks = !server.options.leafnodes.remotes.empty()};
+  jetstream::Settings settings = {
+      .options = Complete(std::move(options)),
+      .server_name = server.info.server_name,
+      .cluster_name = server.info.cluster,
+      .gateway_name = server.options.gateway.name,
+      .server_tags = server.options.server_tags,
+      .system_account_name = server.options.system_account,
+      .max_payload_bytes = server.options.max_payload_bytes,
+      .max_pending_bytes = server.options.max_pending_bytes,
+      .has_uplinks = !server.options.leafnodes.remotes.empty(),
+      .has_routes = !server.options.cluster.routes.empty(),
+      .ack_mark = subject::AckMarkOfCluster(server.options.gateway.name)};
   if (!settings.system_account_name.empty()) {
     settings.system_account = context.accounts.NumberOf(settings.system_account_name);
   }
@@ -67,6 +71,7 @@ StreamPort::StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_dis
                        jetstream::Directory& directory, unsigned first_shard,
                        std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake)
     : Service(shard.context()),
+      ack_mark_(subject::AckMarkOfCluster(context_.options->gateway.name)),
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
@@ -430,7 +435,7 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   const bool is_client = !as_client_.empty() && as_client_.contains(number->second);
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
-  if (context_.gateway != nullptr && IsAckForOthers(message.subject, *context_.options)) return;
+  if (ack_mark_ != 0 && IsAckForOthers(message.subject, ack_mark_)) return;
   const std::string_view subject =
       is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
   const bool is_from_hub = source.origin == delivery::Origin::kUplink;
@@ -533,6 +538,13 @@ bool StreamPort::Publish(const jetstream::Outgoing& message) {
                                                                          : Origin::kStreamDelivery);
   return Service::Publish(message.account, message.subject, message.reply, message.headers,
                           message.body, message.shown_subject);
+}
+
+bool StreamPort::SendToCluster(std::string_view cluster, const jetstream::Outgoing& message) {
+  const session::OwnedMessage copy(
+      {.account = message.account, .subject = message.subject, .reply = message.reply},
+      message.headers, message.body);
+  return !is_muted_ && context_.gateway->replies.SendToCluster(cluster, copy.view());
 }
 
 void StreamPort::AwaitClusters(subject::AccountId account, const std::function<void()>& done) {

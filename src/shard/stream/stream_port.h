@@ -135,6 +135,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool IsBehindGateway(subject::AccountId account, const std::string& api) override {
     return interest_.IsBehindGateway(account, api);
   }
+  std::vector<jetstream::ClusterLink> ClusterLinks() override { return interest_.ClusterLinks(); }
+  bool SendToCluster(std::string_view cluster, const jetstream::Outgoing& message) override;
+  bool ServesStreams() override { return serves_; }
   uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out) override {
     return interest_.WalkGatewayInterest(from, out);
   }
@@ -191,6 +194,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void TellCluster();
   void OnControlTimeout();
 
+  const uint32_t ack_mark_;
   AccountFinder finder_{context_};
   StreamInterest interest_{context_};
   // Of SubscribeAsClient(), by number.

@@ -108,7 +108,7 @@ void MqttClient::Reconnect() {
                            (will_.empty() ? "" : Sized(kWillTopic) + Sized(will_)) + Sized("app") +
                            Sized(world_.deployment.accounts.Password("app"));
   for (;; Sleep(100 * kMillisecond)) {
-    connection_.Open(world_.PickNode(chance_, world_.deployment.home), kMqttPort);
+    connection_.Open(world_.PickNode(chance_, world_.deployment.PickStores(chance_)), kMqttPort);
     if (!Ask(kConnect, body, kConnack, "")) continue;
     if (last_body_.at(1) == 0) break;
     if (world_.IsCalmSince(asked_at_)) Fail("a device is refused", Label());

@@ -23,7 +23,8 @@ void NatsClient::Reconnect() {
   for (;; Sleep(100 * kMillisecond)) {
     Node& node = server_ != nullptr
                      ? *server_
-                     : world_.PickNode(chance_, user_ == "sys" ? deployment.home : deployment.all);
+                     : world_.PickNode(chance_, user_ == "sys" ? deployment.PickStores(chance_)
+                                                               : deployment.all);
     connection_.Open(node, kClientPort);
     unanswered_pings_ = 0;
     connection_.output = absl::StrCat(

@@ -8,9 +8,9 @@
 namespace martlet::simulator {
 namespace {
 
-void CheckAccount(NatsClient& client) {
+void CheckAccount(const World& world, NatsClient& client) {
   const std::optional<Message> info = client.Request("$JS.API.INFO", "");
-  if (info && JsonField(info->body, "domain") != "a")
+  if (info && JsonField(info->body, "domain") != world.deployment.domain)
     Fail("another JetStream answers", client.Label());
 }
 
@@ -37,7 +37,7 @@ void RunDashboard(World& world, Chance& chance) {
     tasks.Start([&, node](Chance& own) {
       for (NatsClient client(world, own, "dashboard-" + node->host.name, "app", node);
            world.is_running(); client.Idle(own.Between(0, kSecond))) {
-        own.OneIn(2) ? CheckAccount(client) : CheckNames(world, client);
+        own.OneIn(2) ? CheckAccount(world, client) : CheckNames(world, client);
         if (own.OneIn(4))
           CheckPage(world, *node,
                     own.Pick({"/varz", "/connz?subs=1", "/routez", "/gatewayz", "/leafz",

@@ -41,7 +41,8 @@ class MqttWorkload {
   // A known fault of docs/compatibility.md: a start forgets the id of a message that all have had.
   bool MayBeForgotten(uint64_t number, Time received_at) const {
     const Time confirmed_at = number <= confirmed_at_.size() ? confirmed_at_[number - 1] : Now();
-    return std::ranges::any_of(world_.deployment.home, [&](const Node* node) {
+    return std::ranges::any_of(world_.deployment.all, [&](const Node* node) {
+      if (node->config.find("mqtt {") == std::string::npos) return false;
       return std::ranges::any_of(
           node->starts, [&](Time start) { return start > received_at && start < confirmed_at; });
     });

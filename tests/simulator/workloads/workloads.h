@@ -17,6 +17,7 @@ void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
 void RunDashboard(World& world, Chance& chance);
+void RunNames(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
 
 struct Workload {
@@ -33,6 +34,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"wills", RunWills},
                                                             {"bulk", RunBulk},
                                                             {"mqtt", RunMqtt},
+                                                            {"names", RunNames},
                                                             {"dashboard", RunDashboard}});
 
 /// The operator then moves and scales it.
