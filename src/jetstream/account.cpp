@@ -20,6 +20,7 @@ ApiError NotClustered() { return {kNotClusteredError, std::string(kNotClustered)
 }  // namespace
 
 void TellAction(const Stream& stream, std::string_view event, std::string_view action) {
+  if (stream.config().is_hidden()) return;
   Advise(stream.context(), stream.account_id(),
          "ADVISORY.STREAM." + std::string(event) + "." + stream.name(), "advisory.v1.stream_action",
          [&](json::Writer& json) {
@@ -172,13 +173,17 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
     if (stream->config() == config) return {};
     return NameInUse();
   }
+  return Make(context, std::move(config), context.now(), stream);
+}
+
+ApiError Account::Make(Context& context, StreamConfig config, int64_t created_ns, Stream*& stream) {
   if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
   std::unique_ptr<StreamFiles> files;
   if (config.storage == Storage::kFile && engine_.disk != nullptr) {
     files = std::make_unique<StreamFiles>(*engine_.disk, context.NewId());
     if (!files->Make()) return CannotStore(config.name);
   }
-  stream = &Add(context, std::move(config), std::move(files), context.now());
+  stream = &Add(context, std::move(config), std::move(files), created_ns);
   if (!stream->storage().Save(stream->config())) {
     ApiError error = CannotStore(stream->name());
     stream->storage().RemoveFiles();
@@ -243,6 +248,7 @@ std::string Account::Lead(Context& context, StreamRecord record,
 
 ApiError Account::CheckRestore(StreamConfig& config) const {
   if (!enabled_) return NotEnabledForAccount();
+  config.move.reset();
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
@@ -301,11 +307,16 @@ ApiError Account::Update(StreamConfig config, bool pedantic, Stream*& stream) {
   const std::string violated = stream->consumers().Violating(config.consumer_limits);
   if (!violated.empty()) return LimitsViolated(violated);
   if (ApiError error = catalog().Claim(config, AllLimits(config))) return error;
-  if (!stream->storage().Save(config)) return CannotStore(config.name);
-  stream->jobs().Finish();
-  stream->Update(std::move(config));
-  List(*stream);
+  if (ApiError error = Reconfigure(*stream, std::move(config))) return error;
   TellAction(*stream, "UPDATED", "modify");
+  return {};
+}
+
+ApiError Account::Reconfigure(Stream& stream, StreamConfig config) {
+  if (!stream.storage().Save(config)) return CannotStore(config.name);
+  stream.jobs().Finish();
+  stream.Update(std::move(config));
+  List(stream);
   return {};
 }
 

@@ -103,6 +103,9 @@ class Account {
   /// `config` is as it was sent. If there is such a stream already, it is returned.
   ApiError Create(Context& context, StreamConfig config, bool pedantic, Stream*& stream);
   ApiError Update(StreamConfig config, bool pedantic, Stream*& stream);
+  /// The same two for a configuration that is complete and checked.
+  ApiError Make(Context& context, StreamConfig config, int64_t created_ns, Stream*& stream);
+  ApiError Reconfigure(Stream& stream, StreamConfig config);
   /// Also deletes an offline stream.
   ApiError Delete(std::string_view name);
   /// Fills in defaults, and returns why no stream may be restored with this configuration.

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,6 +40,7 @@ class EngineHandover;
 class ExternalOrigin;
 class JournalKeeper;
 class KeptMemory;
+class MoveRelay;
 class SharedSubjects;
 class Strand;
 class Strands;
@@ -96,6 +98,7 @@ struct EngineContext {
   absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
   std::vector<std::string> cut_off;                 // see Engine::SetCutOff()
   std::shared_ptr<SharedSubjects> shared_subjects;  // null until the first diagnosis
+  std::map<StreamKey, std::shared_ptr<MoveRelay>> move_relays;
   WorkList<Context> runnable;
   base::FiberQueue awaiting;  // see Await()
   bool closes = false;        // the engine takes no more work

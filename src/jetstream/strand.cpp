@@ -234,14 +234,14 @@ void Strand::Turn() {
   // One that comes while another waits is still older than some of the input.
   while (serves && !calls_.empty()) RunCalls(calls_);
   if (serves) HandleMessages();
-  const bool delivers = serves && !held;
+  const bool delivers = serves && !held && !is_hidden();
   if (delivers) CheckConsumers();
   if (stream != nullptr) stream->ContinueWork();
   commits->EndInput(AwaitsCommit());
   wants_work_ = false;
   if (delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
-  if (serves) followers_.Serve();
+  if (serves && !is_hidden()) followers_.Serve();
   // What follows may wait for the disk. A survey that comes meanwhile needs the next turn.
   const bool serves_survey = wants_first_time;
   if (stream != nullptr) stream->EndTurn();
@@ -267,7 +267,8 @@ void Strand::EndTurn(bool tasks_go_on) {
       commits->has_work() || (stream != nullptr && stream->has_work())) {
     return WantWork();
   }
-  if (is_held()) return;
+  if (is_held() || (is_hidden() && !takes_input_first_ && !timers.has_due() && !tasks_go_on))
+    return;
   if (takes_input_first_ || timers.has_due() || !idle_consumers.empty() ||
       !unchecked_consumers.empty())
     return WantWork();
@@ -275,6 +276,8 @@ void Strand::EndTurn(bool tasks_go_on) {
   // Who cannot take more now is not helped by asking all the time.
   host.IsCongested() ? timers.Arm(retry_timer_, 1) : WantWork();
 }
+
+bool Strand::is_hidden() const { return stream != nullptr && stream->config().is_hidden(); }
 
 bool Strand::is_unused() {
   return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ &&

@@ -112,6 +112,7 @@ class Strand final : public Context {
   void Deliver();
   bool ContinueTasks();
   void EndTurn(bool tasks_go_on);
+  bool is_hidden() const;
   bool is_held() const { return engine.is_held && stream != nullptr; }
 
   Committer committer_{*this};

@@ -69,6 +69,19 @@ class Fault {
           stream.Config(world_.PickReplicas(chance_)));
   }
 
+  void Move() {
+    if (world_.streams.empty()) return;
+    World::Stream stream = chance_.Pick(world_.streams);
+    absl::StrAppend(&stream.fields, R"(,"placement":{"cluster":")",
+                    world_.deployment.PickStores(chance_)[0]->host.name.substr(0, 1), "\"}");
+    NatsClient client(world_, chance_, absl::StrCat("mover", Now()));
+    const auto info = client.Request("$JS.API.STREAM.INFO." + stream.name, "");
+    if (!info) return;
+    world_.has_moves = true;
+    Order("app", "$JS.API.STREAM.UPDATE." + stream.name,
+          stream.Config(static_cast<int>(info->Number("config.num_replicas"))));
+  }
+
   void Restart() {
     const int signal = chance_.Pick({SIGTERM, SIGUSR2});
     Begin(signal == SIGTERM ? "stop" : "lame duck mode");
@@ -220,7 +233,7 @@ class Fault {
 
   // It may be refused, as during another change.
   void Order(const char* user, const std::string& subject, const std::string& body) {
-    if (world_.deployment.home.size() == 1) return;
+    if (world_.deployment.home.size() == 1 && world_.deployment.regions.empty()) return;
     NatsClient client(world_, chance_, absl::StrCat("operator", Now()), user);
     Trace("FAULT", subject + " " + body);
     client.StartRequest(subject, body);
@@ -257,6 +270,8 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
       world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
   if (world.has_failures()) add(kFailureKinds, chance.Between(1, 4));
   if (world.has_failures() && !world.deployment.regions.empty()) kinds.push_back(&Fault::CutRegion);
+  if (!world.deployment.regions.empty() && chance.OneIn(2))
+    kinds.insert(kinds.end(), 2, &Fault::Move);
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
   return kinds;
 }

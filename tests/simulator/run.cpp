@@ -36,6 +36,22 @@ void CheckSilence(const World& world) {
     Fail("traffic goes on", absl::StrCat(bytes, " bytes in 2 s"));
 }
 
+void CheckMovesEnd(World& world, Chance& chance) {
+  NatsClient client(world, chance, "movers");
+  const Time deadline = Now() + kRecoveryTime;
+  for (const World::Stream& stream : world.streams) {
+    for (;; client.Idle(kSecond)) {
+      const std::string info = client.Retry("$JS.API.STREAM.INFO." + stream.name, "").body;
+      const std::string wanted = JsonField(info, "config.placement.cluster");
+      if (JsonField(info, "config.martlet_move").empty() &&
+          (wanted.empty() || wanted == JsonField(info, "cluster.name")))
+        break;
+      if (Now() > deadline)
+        Fail("a move does not end", stream.name + " " + JsonField(info, "config.martlet_move"));
+    }
+  }
+}
+
 void CheckInterestEnds(World& world, Chance& chance) {
   NatsClient client(world, chance, "last");
   for (const char* const subject : {"events.a", "echo", "watched", "sensors.a"})
@@ -129,6 +145,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   AwaitHealth(world);
   world.ends_at = Now() + 2 * kSecond;
   workloads.JoinAll();
+  if (world.has_moves) CheckMovesEnd(world, chance);
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);

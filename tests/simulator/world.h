@@ -88,6 +88,8 @@ struct World {
   /// Since when it has that failure now.
   Time failing_since = kNever;
   bool is_upgrading = false;
+  /// Between regions. Each ends the waiting pull requests of its stream.
+  bool has_moves = false;
   /// Its restarts count as planned.
   Node* without_clients = nullptr;
   /// For the operator's step-downs and scaling.

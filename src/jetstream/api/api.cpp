@@ -250,8 +250,7 @@ bool PerformRequest(Account& account, Context& context, const Incoming& message,
                            {.strict = context.settings.options.strict}};
   if (!HasApiLevel(message.headers)) {
     answer.Refuse({10185, "JetStream minimum api level required", 412}, endpoint->always);
-  } else if (endpoint->perform != &CreateStream && endpoint->perform != &RestoreStream &&
-             SeekInOtherClusters(request, refusal)) {
+  } else if (SeekInOtherClusters(request, refusal)) {
     answer.Defer();
   } else if (refusal) {
     answer.Refuse(refusal, endpoint->always);

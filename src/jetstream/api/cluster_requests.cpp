@@ -298,7 +298,7 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
     return refuse(RefuseCreation(cluster, key, message.body));
   const bool lists = target.type == "consumer_list" || target.type == "consumer_names";
   // One that is not current would list too few.
-  if (replica == nullptr || !account.enabled() ||
+  if (replica == nullptr || !account.enabled() || replica->store().config().is_hidden() ||
       (lists ? !replica->Unfitness().empty() : target.type != "stream_info")) {
     return refuse(NoCluster());
   }

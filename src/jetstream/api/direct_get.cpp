@@ -48,12 +48,16 @@ void DirectGet::Take(const Incoming& message) {
   message.subject.size() == subject_.size() ? OnRequest(message) : OnSubject(message);
 }
 
+bool DirectGet::IsForOtherCopy(const Incoming& message) const {
+  return context_.stream != nullptr && !context_.stream->Admit(message);
+}
+
 void DirectGet::Status(std::string_view reply, std::string_view status) {
   context_.Send(account_, reply, StatusBlock(status), {});
 }
 
 void DirectGet::OnRequest(const Incoming& message) {
-  if (message.reply.empty()) return;
+  if (message.reply.empty() || IsForOtherCopy(message)) return;
   if (!HasApiLevel(message.headers)) return Status(message.reply, "412 Required Api Level");
   if (message.body.empty()) return Status(message.reply, "408 Empty Request");
   GetRequest request;
@@ -71,7 +75,7 @@ void DirectGet::OnRequest(const Incoming& message) {
 }
 
 void DirectGet::OnSubject(const Incoming& message) {
-  if (message.reply.empty()) return;
+  if (message.reply.empty() || IsForOtherCopy(message)) return;
   if (!HasApiLevel(message.headers)) return Status(message.reply, "412 Required Api Level");
   GetRequest request;
   if (!message.body.empty() && !ReadFields(message.body, {.strict = false}, request).empty()) {

@@ -70,6 +70,7 @@ class DirectGet {
  private:
   static bool Shares(const Context& context) { return context.settings.options.replica_reads; }
   EngineContext::Receiver ReceiverOf(Handler handler);
+  bool IsForOtherCopy(const Incoming& message) const;
   void OnRequest(const Incoming& message);
   void OnSubject(const Incoming& message);
   void Answer(const GetRequest& request, std::string_view reply);

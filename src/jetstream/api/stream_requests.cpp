@@ -80,6 +80,7 @@ std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& con
   if (std::string wrong = ReadFields(body, request.rules, config); !wrong.empty()) {
     return InvalidJson(wrong);
   }
+  config.move.reset();
   if (config.name != request.names[0] && !(is_update && !IsAssetName(config.name))) {
     return ApiError{10056, "stream name in subject does not match request"};
   }
@@ -218,7 +219,7 @@ ApiError CheckStreamMetadata(const ApiRequest& request, const StreamConfig& conf
 
 ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config) {
   const std::string& own = request.context.settings.gateway_name;
-  if (own.empty() || !config.placement) return {};
+  if (own.empty() || !config.placement || config.move) return {};
   const std::string& wanted = config.placement->cluster;
   if (wanted.empty() || wanted == own) return {};
   // One from before the gateways stays changeable.
@@ -227,7 +228,7 @@ ApiError CheckOwnCluster(const ApiRequest& request, const StreamConfig& config) 
   if (request.context.settings.shares_streams()) {
     if (before != nullptr && TargetOf(request.message).type == "stream_create") return NameInUse();
     return {10005, "no suitable peers for placement, this is cluster " + base::GoQuote(own) +
-                       ": move a stream with 'martlet jetstream migrate'"};
+                       ": send the request without its domain"};
   }
   return {10005,
           "no suitable peers for placement, each cluster has its own JetStream and this is " +
@@ -292,10 +293,10 @@ void CreateStream(const ApiRequest& request, ApiAnswer& answer) {
 void UpdateStream(const ApiRequest& request, ApiAnswer& answer) {
   StreamRequest config;
   if (const auto error = ReadConfig(request, config, true)) return answer.Fail(*error);
-  if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
-  if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
   const auto claim = ClaimStream(request, config, answer);
   if (answer.deferred() || answer.failed()) return;
+  if (const ApiError error = CheckOwnCluster(request, config)) return answer.Fail(error);
+  if (const ApiError error = CheckStreamMetadata(request, config)) return answer.Fail(error);
   request.registry().Update(request, config, config.pedantic, answer);
 }
 

@@ -419,6 +419,8 @@ bool Consumer::Send(const NextDelivery& next) {
 }
 
 void Consumer::OnAck(const Incoming& message) {
+  if (stream_.config().Is(MoveStage::kFrozen) && stream_.is_parked()) [[unlikely]]
+    return;
   if (const auto request = acks_.OnAck(message)) pull_.AddRequest(message.reply, *request);
 }
 

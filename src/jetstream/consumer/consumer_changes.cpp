@@ -165,6 +165,7 @@ std::optional<ApiError> Consumer::Reset(uint64_t sequence, uint64_t& next, bool 
 }
 
 void Consumer::OnReset(const Incoming& message) {
+  if (stream_.config().is_hidden()) return;
   if (message.reply.empty()) return;
   std::string body;
   json::Writer json(body);

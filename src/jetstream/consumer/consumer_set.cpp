@@ -162,6 +162,30 @@ std::string ConsumerSet::Load(const std::vector<ConsumerRecord>& records) {
   return {};
 }
 
+bool ConsumerSet::Import(const std::vector<ConsumerRecord>& records) {
+  Backlogs backlogs(stream_);
+  for (const ConsumerRecord& record : records) {
+    if (record.queue && AdmitQueueFeature(context_.engine, kOrderByKey)) return false;
+    backlogs.Add(record);
+  }
+  backlogs.Count();
+  return std::ranges::all_of(records, [&](const ConsumerRecord& record) {
+    const store::CountRequest* const backlog = backlogs.Next();
+    Consumer* consumer = Find(record.name);
+    if (consumer == nullptr)
+      consumer =
+          &Add(std::make_unique<Consumer>(stream_, record, backlog, NewCheckpoint(record.config)));
+    consumer->WantWholeSave();
+    return files_ == nullptr || consumer->Save(true);
+  });
+}
+
+std::optional<store::Checkpoint> ConsumerSet::NewCheckpoint(const ConsumerConfig& config) const {
+  if (files_ == nullptr || config.memory_storage || (config.direct && config.sourcing))
+    return std::nullopt;
+  return files_->Consumer(StreamFiles::NewConsumerId(context_.NewId()));
+}
+
 // No consumer starts before all are read.
 std::string ConsumerSet::LoadFiles() {
   const auto ids = files_->Consumers();
@@ -276,10 +300,7 @@ ApiError ConsumerSet::Create(const std::string& name, ConsumerConfig config,
     if (ApiError error = AdmitQueueFeature(context_.engine, added)) return error;
   }
   const std::string own = name.empty() ? context_.NewId().substr(0, 8) : name;
-  std::optional<store::Checkpoint> checkpoint;
-  if (files_ != nullptr && !config.memory_storage && !(config.direct && config.sourcing)) {
-    checkpoint.emplace(files_->Consumer(StreamFiles::NewConsumerId(context_.NewId())));
-  }
+  std::optional<store::Checkpoint> checkpoint = NewCheckpoint(config);
   stream_.jobs().FinishForConsumers();
   const store::ReadCheck reads(stream_.log());  // of the search for its start
   taken = &Add(std::make_unique<Consumer>(stream_, std::move(config), own, std::move(checkpoint)));
@@ -389,7 +410,9 @@ void ConsumerSet::DeleteAll() {
   constexpr uint64_t kDeleteSteps = 16;
   for (Slice slice(context_); !consumers_.empty(); slice.YieldIfUsed()) {
     Consumer& consumer = *consumers_.begin()->second;
-    consumer.Finish(kConsumerDeleted, false);
+    // After a move its clients ask again, and find it in the other cluster.
+    config_.is_hidden() ? consumer.Finish("408 Request Timeout", true)
+                        : consumer.Finish(kConsumerDeleted, false);
     index_.Remove(consumer);
     if (consumer.config().direct) --direct_;
     consumers_.erase(consumers_.begin());

@@ -72,6 +72,8 @@ class ConsumerSet {
   /// Takes the consumers from the stream's files, and those of `records` that these lack.
   /// Returns an empty text, or why the stream must stay offline.
   std::string Load(const std::vector<ConsumerRecord>& records);
+  /// Adds those of another cluster that it lacks. False: not all could be saved.
+  bool Import(const std::vector<ConsumerRecord>& records);
   /// Creates or updates one as `action` says: "", "create" or "update". `config` is as it was sent.
   ApiError Take(ConsumerConfig config, std::string_view action, bool pedantic, Consumer*& taken);
   /// If its files cannot be removed, the consumer stays: it would be back after a restart.
@@ -81,6 +83,7 @@ class ConsumerSet {
 
  private:
   std::string LoadFiles();
+  std::optional<store::Checkpoint> NewCheckpoint(const ConsumerConfig& config) const;
   void Erase(Consumer& consumer);
   Consumer& Add(std::unique_ptr<Consumer> consumer);
   ApiError Update(Consumer& known, const std::string& name, ConsumerConfig config,

@@ -16,7 +16,8 @@ void FollowerReads::Offer() {
   constexpr uint64_t kInTouchMs = 10'000;
   const raft::Group& group = replica_.group();
   if (!strand_.settings.options.replica_reads || !replica_.store().config().allow_direct ||
-      replica_.store().head().damaged || cluster_.hands_over() || !replica_.Unfitness().empty())
+      replica_.store().config().is_hidden() || replica_.store().head().damaged ||
+      cluster_.hands_over() || !replica_.Unfitness().empty())
     return Stop();
   if (group.leader() != 0 && !group.is_leader() && group.applied().term == group.term()) {
     current_term_ = group.term();

@@ -27,7 +27,7 @@ ApiError NoPeers(const std::set<std::string>& reasons) {
 }
 
 std::vector<std::string> TagsOf(const StreamConfig& config, std::vector<std::string> tags) {
-  if (config.placement) {
+  if (config.placement && !config.is_leaving()) {
     tags.insert(tags.end(), config.placement->tags.begin(), config.placement->tags.end());
   }
   return tags;
@@ -149,7 +149,7 @@ ApiError Placer::Replace(Assignment& stream, ServerId lost) {
 ApiError Placer::Choose(Assignment& stream, ServerId avoid, const std::vector<std::string>& tags,
                         bool is_repair) {
   const StreamConfig& config = stream.config;
-  if (config.placement && !config.placement->cluster.empty() &&
+  if (config.placement && !config.is_leaving() && !config.placement->cluster.empty() &&
       config.placement->cluster != rules_.cluster_name) {
     return NoPeers({});
   }

@@ -67,7 +67,8 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
 }
 
 void SourceFeed::FindRemoteOrigin() {
-  if (source_.external || target_.account().listing().FindTaken(source_.name) != nullptr) return;
+  const auto local = target_.account().listing().FindTaken(source_.name);
+  if (source_.external || (local != nullptr && !local->is_hidden())) return;
   if (context_.engine.directory.names().OwnerOf({context_.account_name, source_.name}).empty())
     return context_.ArmAt(retry_timer_, context_.now() + kSecondNs);
   Stop();

@@ -21,6 +21,7 @@ StreamSources::StreamSources(Stream& stream, StreamWriter& writer)
       writer_(writer) {}
 
 void StreamSources::Configure() {
+  if (config_.is_hidden()) return Stop(false);
   std::vector<std::unique_ptr<SourceFeed>> before = std::exchange(feeds_, {});
   const bool same_kind = is_mirror_ == config_.mirror.has_value();
   is_mirror_ = config_.mirror.has_value();

@@ -8,6 +8,8 @@
 #include "jetstream/account.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/headers.h"
+#include "jetstream/move/move_source.h"
+#include "jetstream/move/move_target.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -36,10 +38,12 @@ Stream::Stream(Account& account, Context& context, StreamConfig config,
       created_ns_(created_ns),
       storage_(*this, std::move(files), std::move(log)) {
   context_.stream = this;
+  FollowMove(false);
   Configure();
 }
 
 Stream::~Stream() {
+  move_.reset();
   context_.stream = nullptr;
   account_.catalog().Add(&Totals::messages, -static_cast<int64_t>(counted_messages_));
   account_.AddUsage(config_.storage, -static_cast<int64_t>(counted_bytes_));
@@ -58,8 +62,17 @@ void Stream::Configure() {
   sources_.Configure();
 }
 
+void Stream::FollowMove(bool was_serving) {
+  if (move_ != nullptr && !move_->Follow(was_serving)) move_.reset();
+  if (move_ != nullptr || !context_.settings.shares_streams()) return;
+  if (config_.is_leaving()) move_ = std::make_unique<MoveSource>(*this, writer_);
+  if (config_.Is(MoveStage::kIncoming)) move_ = std::make_unique<MoveTarget>(*this, writer_);
+}
+
 void Stream::OfferDirectGet() {
-  if (!config_.allow_direct) {
+  // In a queue group, a source that has stopped would take them away from the target.
+  if (!config_.allow_direct || !listens() ||
+      (config_.is_leaving() && is_parked() && context_.settings.options.replica_reads)) {
     direct_get_.reset();
   } else if (!direct_get_ || direct_get_->is_outdated()) {
     // The new subscriptions come first, or a request in between would find no responders.
@@ -80,8 +93,16 @@ void Stream::Update(StreamConfig config) {
   // An update that was not answered is repeated.
   const bool is_promoted =
       !config.mirror && (config_.mirror || config_.metadata.contains(kLastSequenceKey));
+  const bool was_hidden = config_.is_hidden();
   config_ = std::move(config);
+  FollowMove(!was_hidden);
   Configure();
+  if (config_.is_hidden()) return;
+  if (was_hidden) {
+    Recall(UINT64_MAX);
+    retention_.CatchUp();
+    for (const auto& [name, consumer] : consumers_) consumer->WantDelivery();
+  }
   if (is_promoted) SkipTo(LastSequenceOfOrigin(config_), log_.state().last_time_ns);
   retention_.EnforceAllLimits(history != config_.max_messages_per_subject);
   expiry_.Arm();
@@ -99,7 +120,7 @@ void Stream::OnDeleted() {
 bool Stream::BeginTurn() {
   OfferDirectGet();
   sources_.OfferOriginGets();
-  return expiry_.BeginTurn();
+  return config_.is_hidden() || expiry_.BeginTurn();
 }
 
 void Stream::ContinueWork() {
@@ -140,7 +161,7 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers, uint6
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
   // Only now is it known which messages are needed.
-  retention_.CatchUp();
+  if (!is_parked()) retention_.CatchUp();
   // A replica goes on in its next turns: clients wait for it, and each turn is one entry of its
   // log.
   if (!context_.commits->has_log()) jobs_.Finish();

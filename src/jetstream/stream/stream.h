@@ -14,6 +14,7 @@
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/consumer/consumer_set.h"
 #include "jetstream/context.h"
+#include "jetstream/move/stream_move.h"
 #include "jetstream/sources/stream_sources.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_expiry.h"
@@ -72,6 +73,18 @@ class Stream {
   const ConsumerSet& consumers() const { return consumers_; }
   StreamSources& sources() { return sources_; }
   const StreamSources& sources() const { return sources_; }
+
+  // On its way to or from another cluster; see StreamMove.
+  bool listens() const {
+    return !config_.Is(MoveStage::kIncoming) || (move_ != nullptr && move_->listens());
+  }
+  bool Admit(const Incoming& message) {
+    return move_ == nullptr ? !config_.is_hidden() : move_->Admit(message);
+  }
+  /// Whether only the move may change its messages.
+  bool is_parked() const {
+    return config_.is_hidden() && (move_ == nullptr || !move_->is_draining());
+  }
 
   /// Takes messages and consumers from the files. Once, after a start. Returns an empty text, or
   /// why it cannot read all of them; the stream must not be used then. `consumers` have no files.
@@ -165,6 +178,7 @@ class Stream {
   friend class StreamMemory;
 
   void Configure();
+  void FollowMove(bool was_serving);
   void Recall(uint64_t ids_end);
   void ReportUsage();
   void Erase(uint64_t sequence, std::string_view subject, bool lasting);
@@ -181,6 +195,7 @@ class Stream {
   std::vector<StreamBackup*> backups_;  // that are on their way
 
   // The constructor of a part may use only the members above it.
+  std::unique_ptr<StreamMove> move_;
   StreamStorage storage_;
   const store::MessageLog& log_ = storage_.log();
   StreamJobs jobs_{context_};

@@ -12,6 +12,7 @@
 
 #include "jetstream/api_error.h"
 #include "jetstream/fields.h"
+#include "jetstream/move/move_state.h"
 #include "jetstream/settings.h"
 
 namespace martlet::jetstream {
@@ -186,6 +187,12 @@ struct StreamConfig {
   PersistMode persist_mode = PersistMode::kDefault;
   bool allow_batched = false;
   std::map<std::string, std::string> metadata;
+  std::optional<MoveState> move;  // only servers set it
+
+  bool Is(MoveStage stage) const { return move && move->stage == stage; }
+  bool is_leaving() const { return Is(MoveStage::kCopying) || Is(MoveStage::kFrozen); }
+  /// Whether requests are not for this copy.
+  bool is_hidden() const { return Is(MoveStage::kFrozen) || Is(MoveStage::kIncoming); }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -227,6 +234,7 @@ struct StreamConfig {
     field.Optional("persist_mode", self.persist_mode);
     field.Optional("allow_batched", self.allow_batched);
     field.Optional("metadata", self.metadata);
+    field.Optional("martlet_move", self.move);
   }
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };

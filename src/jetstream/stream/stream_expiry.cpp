@@ -68,7 +68,7 @@ bool StreamExpiry::BeginTurn() {
 
 // With a failed disk, a removal would turn the answer to a read into an error.
 bool StreamExpiry::CanRemove() const {
-  return !context_.engine.is_held && !stream_.storage().failed();
+  return !context_.engine.is_held && !config_.is_hidden() && !stream_.storage().failed();
 }
 
 bool StreamExpiry::RemoveDue() {
@@ -94,6 +94,7 @@ bool StreamExpiry::CheckExpired(const store::StoredMessage& message) {
 }
 
 void StreamExpiry::RemoveSlice() {
+  if (config_.is_hidden()) return;
   is_wanted_ = false;
   next_ns_ = kNever;
   const int64_t now = context_.now();

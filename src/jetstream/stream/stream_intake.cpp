@@ -63,6 +63,7 @@ StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
 void StreamIntake::Configure() {
   if (!config_.allow_atomic) atomic_batches_.Clear();
   if (!config_.allow_batched) fast_batches_.Clear();
+  if (!stream_.listens()) return;
   for (const std::string& subject : config_.subjects) {
     if (HasWhitespace(subject)) continue;  // stored by an earlier release
     std::unique_ptr<Inlet>& inlet = inlets_[subject];
@@ -86,6 +87,8 @@ void StreamIntake::OnLatePublish(const Incoming& message) {
 }
 
 void StreamIntake::OnPublish(const Incoming& message) {
+  if (!stream_.Admit(message)) [[unlikely]]
+    return;
   // These depend on the last message of a subject. Others let removals wait, and share a commit.
   if (!message.headers.empty() && stream_.expiry().is_due() &&
       (config_.allow_counter ||

@@ -101,6 +101,7 @@ void StreamScheduler::Arm() {
 
 void StreamScheduler::OnTimer() {
   constexpr uint64_t kFiringSteps = 16;
+  if (config_.is_hidden()) return;
   // A schedule may have expired, or the message that it copies.
   if (!context_.stream->expiry().RemoveDue() && context_.stream->expiry().CanRemove()) return Arm();
   const Slice slice(context_);

@@ -50,8 +50,9 @@ void StreamWriter::Configure() {
   };
   if (config_.mirror) note_deliver(*config_.mirror);
   std::ranges::for_each(config_.sources, note_deliver);
-  for (const std::string& ignored :
-       IgnoredSettings(config_, why_no_direct, context_.engine.registry->places_streams())) {
+  for (const std::string& ignored : IgnoredSettings(
+           config_, why_no_direct,
+           context_.engine.registry->places_streams() || context_.settings.shares_streams())) {
     context_.host.Report(base::LogLevel::kWarning, "Stream '" + stream_.Label() + "': " + ignored);
   }
 }
@@ -251,6 +252,14 @@ ApiError StreamWriter::StoreBatch(std::vector<AtomicBatches::Message>& batch, ui
 ApiError StreamWriter::CheckWritable(std::string_view headers, std::string_view body) const {
   if (ApiError error = CheckStorable({}, headers, body)) return error;
   return IsOverServerLimit() ? ServerFull() : ApiError();
+}
+
+bool StreamWriter::HasRoomFor(const store::StoredMessage& message) {
+  return !stream_.storage().failed() &&
+         !IsServerFull(message.subject, message.headers, message.body) &&
+         !stream_.account().IsFull(config_, UncountedBytes()) &&
+         std::max(context_.engine.memory_level(), context_.peer_memory_level) <
+             base::MemoryLevel::kShort;
 }
 
 ApiError StreamWriter::CheckStorable(std::string_view subject, std::string_view headers,

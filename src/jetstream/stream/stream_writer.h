@@ -59,6 +59,8 @@ class StreamWriter {
   /// The checks that come before those of a fast batch: the state of the disk and the stream, the
   /// size of the message, and the server's limits.
   ApiError CheckWritable(std::string_view headers, std::string_view body) const;
+  /// Whether the server and the account have, whatever the limits of the stream.
+  bool HasRoomFor(const store::StoredMessage& message);
   /// Stores and republishes a delete marker, which no limit refuses, for the message `expired`.
   void StoreMarker(std::string_view subject, uint64_t expired);
 

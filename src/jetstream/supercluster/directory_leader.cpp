@@ -24,6 +24,22 @@ std::vector<std::vector<std::string>> DirectoryLeader::ServerTags() const {
   return tags;
 }
 
+// A copy that does not serve only claims the name, so requests wait for the one that does.
+void DirectoryLeader::AddMove(const DirectoryEntry* before, DirectoryEntry& entry) const {
+  const auto [config, created_ns] = OwnStream(engine_, entry.key);
+  if (config == nullptr && before != nullptr && before->move) entry = *before;
+  if (config == nullptr || !config->move) return;
+  entry.move = config->move;
+  if (config->is_leaving()) {
+    json::Writer json(entry.config);
+    WriteFields(*config, json);
+    entry.created_ns = created_ns;
+  }
+  if (!config->is_hidden()) return;
+  entry.exists = false;
+  entry.is_claimed = true;
+}
+
 void DirectoryLeader::AddOwnEntries(uint64_t version, DirectoryChange& change) {
   for (size_t bytes = 0; !changed_.empty() && bytes < DirectoryExchange::kPageBytes;) {
     const StreamKey key = std::move(changed_.extract(changed_.begin()).value());
@@ -40,6 +56,7 @@ void DirectoryLeader::AddOwnEntries(uint64_t version, DirectoryChange& change) {
       entry.is_claimed = true;
       entry.claimed_subjects = *claimed;
     }
+    if (entry.exists) AddMove(before, entry);
     const size_t had = before != nullptr ? before->bytes() : 0;
     if (!entry.is_removed() && entry.bytes() > had &&
         !directory_.HasRoom(self_, key.account, entry.bytes() - had))

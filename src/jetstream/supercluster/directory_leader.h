@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "jetstream/move/move_steps.h"
 #include "jetstream/supercluster/directory_store.h"
 #include "jetstream/supercluster/exchange.h"
 #include "jetstream/supercluster/pending_requests.h"
@@ -21,10 +22,14 @@ class DirectoryLeader {
  public:
   DirectoryLeader(EngineContext& engine, DirectoryStore& store);
 
+  MoveSteps& moves() { return moves_; }
   PendingRequests& requests() { return requests_; }
   const PendingRequests& requests() const { return requests_; }
   /// A stream or any entry of that name has changed.
-  void OnChanged(const StreamKey& key) { changed_.insert(key); }
+  void OnChanged(const StreamKey& key) {
+    changed_.insert(key);
+    moves_.OnChanged(key);
+  }
   bool has_changes() const { return !changed_.empty(); }
 
   // A round. The caller commits the change in between, and ends the term if that fails.
@@ -34,6 +39,7 @@ class DirectoryLeader {
 
  private:
   void AddOwnEntries(uint64_t version, DirectoryChange& change);
+  void AddMove(const DirectoryEntry* before, DirectoryEntry& entry) const;
   void AddOutsiders(DirectoryChange& change);
   void ConfirmSome();
   std::vector<std::vector<std::string>> ServerTags() const;
@@ -45,6 +51,7 @@ class DirectoryLeader {
   std::set<StreamKey> changed_;
   DirectoryExchange exchange_;
   PendingRequests requests_{engine_, directory_, exchange_, links_, changed_};
+  MoveSteps moves_{engine_, directory_, exchange_};
   bool has_begun_ = false;
   std::map<std::string, uint64_t> outside_since_;
   std::map<StreamKey, uint64_t> unconfirmed_;  // and when each is asked for

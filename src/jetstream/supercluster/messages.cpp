@@ -15,8 +15,8 @@ bool AreFilters(const std::vector<std::string>& subjects) {
 }
 
 bool IsValidEntry(const DirectoryEntry& entry) {
-  return !entry.key.name.empty() && AreFilters(entry.subjects) &&
-         AreFilters(entry.claimed_subjects);
+  return !entry.key.name.empty() && (!entry.move || entry.move->stage <= MoveStage::kArrived) &&
+         AreFilters(entry.subjects) && AreFilters(entry.claimed_subjects);
 }
 
 bool IsValidRecord(const ClusterRecord& record) {

@@ -10,24 +10,25 @@ std::optional<std::vector<std::string>> OwnSubjects(EngineContext& engine,
                                                     const StreamDirectory& directory,
                                                     const StreamKey& key) {
   const DirectoryEntry* const entry = directory.Find(engine.settings.gateway_name, key);
-  if (engine.cluster != nullptr) {
-    if (const auto stream = engine.cluster->state().Find(key)) return stream->config.subjects;
-    if (entry == nullptr) return std::nullopt;  // a deleted one may still be loaded
-  }
-  if (engine.directory.HasStreamsOf(key.account)) {
-    const StreamCatalog& catalog = engine.directory.CatalogOf(key.account);
-    // A member has a restored stream before the meta group has.
-    if (const auto config =
-            engine.cluster != nullptr ? catalog.Find(key.name).config : catalog.FindTaken(key.name))
-      return config->subjects;
-  }
+  if (const auto config = OwnStream(engine, key).config) return config->subjects;
   if (engine.cluster != nullptr) return std::nullopt;
+  if (engine.directory.HasStreamsOf(key.account)) {
+    if (const auto held = engine.directory.CatalogOf(key.account).FindTaken(key.name))
+      return held->subjects;
+  }
   const auto offline = engine.directory.offline().Find(key.account, key.name);
   if (offline && offline->name == key.name) return offline->subjects;
   if (entry != nullptr && entry->exists &&
       (offline || engine.directory.loaded_shards < engine.directory.shards()))
     return entry->subjects;
   return std::nullopt;
+}
+
+StreamCatalog::Listed OwnStream(EngineContext& engine, const StreamKey& key) {
+  if (const auto stream = engine.cluster != nullptr ? engine.cluster->state().Find(key) : nullptr)
+    return {{stream, &stream->config}, stream->declared_ns()};
+  if (engine.cluster != nullptr || !engine.directory.HasStreamsOf(key.account)) return {};
+  return engine.directory.CatalogOf(key.account).Find(key.name);
 }
 
 std::set<StreamKey> OwnKeys(EngineContext& engine, const StreamDirectory& directory) {
@@ -54,8 +55,12 @@ void LocalMarks::Review(const StreamDirectory& directory, const StreamKey& key) 
   const DirectoryEntry* const own = directory.Find(self, key);
   const bool is_shared =
       own != nullptr && own->holds_name() && directory.Owners(key).size() == (own->exists ? 1 : 0);
-  auto subjects = is_shared ? std::nullopt : OwnSubjects(context_.engine, directory, key);
-  if (!subjects) return (void)marks_.erase(key);
+  const auto config = OwnStream(context_.engine, key).config;
+  const bool moves = (own != nullptr && own->move) || (config != nullptr && config->move);
+  auto subjects = OwnSubjects(context_.engine, directory, key);
+  if (!subjects && own != nullptr && own->exists)
+    subjects = own->subjects;  // as in a new meta group
+  if (is_shared || moves || !subjects) return (void)marks_.erase(key);
   std::erase_if(*subjects, [](const std::string& one) { return !one.starts_with('$'); });
   subjects->insert(
       subjects->end(),

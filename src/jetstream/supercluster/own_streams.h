@@ -17,6 +17,10 @@ std::optional<std::vector<std::string>> OwnSubjects(EngineContext& engine,
                                                     const StreamDirectory& directory,
                                                     const StreamKey& key);
 
+/// As the meta group or the holder has it now. Its `config` is null if there is none, or it is
+/// closed.
+StreamCatalog::Listed OwnStream(EngineContext& engine, const StreamKey& key);
+
 /// Those of its streams, and of its entries.
 std::set<StreamKey> OwnKeys(EngineContext& engine, const StreamDirectory& directory);
 

@@ -119,13 +119,22 @@ bool PendingRequests::Step(Active& one) {
 
 bool PendingRequests::Ask(Active& one) {
   using Kind = NameRequest::Kind;
-  if (!one.placement.tags.empty() && AwaitsNewCluster()) return false;
-  const std::string cluster = ChooseCluster(directory_, self_, links_, one.placement, one.replicas);
+  const Placement placement = one.placement.value_or(Placement());
+  if (!placement.tags.empty() && AwaitsNewCluster()) return false;
+  const std::string& cluster = one.cluster =
+      ChooseCluster(directory_, self_, links_, placement, one.replicas);
   if (cluster != self_) {
-    if (std::ranges::count(directory_.Of(self_).record.voters, cluster) > 0)
-      return Forward(one, cluster);
-    return Fail(one, {10005, "no suitable peers for placement, cluster " + base::GoQuote(cluster) +
-                                 " is no part of this JetStream"});
+    if (std::ranges::count(directory_.Of(self_).record.voters, cluster) == 0)
+      return Fail(one, {10005, "no suitable peers for placement, cluster " +
+                                   base::GoQuote(cluster) + " is no part of this JetStream"});
+    if (one.kind != Kind::kUpdate) return Forward(one, cluster);
+    if (!IsReachable(links_, cluster)) return Fail(one, ClusterUnreachable(cluster));
+    const DirectoryEntry* const own = directory_.Find(self_, one.key);
+    if (directory_.Owners(one.key).size() > 1)
+      return Fail(
+          one,
+          {10005, "no suitable peers for placement, several clusters have a stream of this name"});
+    if (own == nullptr || !own->is_confirmed) return false;
   }
   const bool wants_claim =
       one.kind != Kind::kLookup && one.kind != Kind::kConfirm && !one.yields &&
@@ -140,6 +149,7 @@ bool PendingRequests::Ask(Active& one) {
     if (one.claims) changed_.insert(one.key);
     return false;
   }
+  if (one.kind == Kind::kUpdate && one.subjects.empty()) return Succeed(one);
   const DirectoryEntry* const stored = directory_.Find(self_, one.key);
   if (!one.claims ||
       (stored != nullptr && stored->is_claimed && stored->claimed_subjects == one.subjects))
@@ -151,13 +161,14 @@ bool PendingRequests::Decide(Active& one, const std::vector<DirectoryEntry>& con
   using Kind = NameRequest::Kind;
   constexpr uint64_t kPauseMs = 10;
   if (one.kind == Kind::kConfirm) return Fail(one, {});
-  std::vector<std::string> owners;
+  std::vector<const DirectoryEntry*> namesakes;
   bool overlaps = false;
   for (const DirectoryEntry& entry : conflicts) {
     if (entry.key == one.key && entry.exists && one.kind != Kind::kUpdate)
-      owners.push_back(entry.cluster);
+      namesakes.push_back(&entry);
     overlaps |= entry.key != one.key && HasAnyOf(entry, one.subjects);
   }
+  const std::vector<std::string> owners = OwnersAmong(namesakes);
   if (owners.size() == 1) return Forward(one, owners.front());
   if (!owners.empty())
     return Fail(
@@ -187,6 +198,8 @@ bool PendingRequests::Succeed(Active& one) {
   }
   const auto granted = std::make_shared<NameClaim>();
   granted->subjects = one.subjects;
+  granted->placement = one.placement.value_or(Placement());
+  granted->cluster = one.cluster;
   claims_[one.key] = {one.subjects, now() + kGrantMs, granted};
   engine_.directory.names().Grant(one.key, granted);
   RepeatRequest(engine_, std::move(one.request));

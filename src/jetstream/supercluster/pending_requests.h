@@ -25,7 +25,7 @@ struct NameRequest {
   Kind kind = Kind::kLookup;
   StreamKey key = {};
   std::vector<std::string> subjects = {};
-  Placement placement = {};
+  std::optional<Placement> placement = {};  // of an update: only a new one
   int64_t replicas = 1;
   note::Request request = {};
   uint64_t since = 0;  // on the clock of the timers
@@ -72,6 +72,7 @@ class PendingRequests {
     bool claims = false;
     bool yields = false;
     std::string rival = {};
+    std::string cluster = {};  // that fits the placement
   };
   struct Claim {
     std::vector<std::string> subjects;

@@ -61,12 +61,15 @@ bool RemoteStreams::AddNames(const std::string& filter, std::vector<std::string>
     for (const std::string& name : has_replied
                                        ? replies.at(cluster)
                                        : all->store().directory().Names(cluster, account, filter)) {
-      if (!std::ranges::binary_search(names, name))
+      const auto own = request_.account.listing().Find(name).config;
+      if (!std::ranges::binary_search(names, name) ||
+          (own != nullptr && own->Is(MoveStage::kIncoming)))
         owners_.try_emplace(name, has_replied ? cluster : "");
     }
   }
   for (const auto& [name, cluster] : owners_) names.push_back(name);
   std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
   return true;
 }
 

@@ -14,21 +14,26 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr std::string_view kFailureStrand = " failures";
+constexpr std::string_view kHopsHeader = "Martlet-Hops";
+constexpr uint64_t kHopsMax = 16;
+
+uint64_t HopsOf(const note::Request& request) {
+  return std::min(
+      kHopsMax,
+      static_cast<uint64_t>(base::ParseGoInt(HeaderOf(request.headers, kHopsHeader)).value_or(0)));
+}
 
 // Directories that disagree for a moment could send a request in a circle. The count also tells a
 // repeated request from the first, which has its receipt.
 bool CountHop(EngineContext& engine, note::Request& request) {
-  constexpr std::string_view kHeader = "Martlet-Hops";
-  constexpr uint64_t kHopsMax = 16;
-  const auto hops =
-      static_cast<uint64_t>(base::ParseGoInt(HeaderOf(request.headers, kHeader)).value_or(0));
+  const uint64_t hops = HopsOf(request);
   if (hops >= kHopsMax) {
     FailRequest(engine, request, NoCluster());
     return false;
   }
   request.subject = WithoutDomain(request.subject);
-  request.headers = WithoutHeaders(WithoutHeader(request.headers, kHeader), "Nats-Trace-");
-  AddHeader(request.headers, kHeader, hops + 1);
+  request.headers = WithoutHeaders(WithoutHeader(request.headers, kHopsHeader), "Nats-Trace-");
+  AddHeader(request.headers, kHopsHeader, hops + 1);
   return true;
 }
 
@@ -48,6 +53,30 @@ void OnFirstShard(EngineContext& engine, std::function<void(Supercluster&)> call
   engine.Post(0, [call = std::move(call)](EngineContext& first) {
     if (first.supercluster != nullptr) call(*first.supercluster);
   });
+}
+
+// The other cluster has made its copy with the present configuration.
+ApiError CheckUpdateInMove(const StreamConfig& before, StreamConfig after) {
+  if (!before.is_leaving()) return {};
+  if (ApiError error = CheckUpdate(before, after)) return error;
+  after.placement = before.placement;
+  return after == before ? ApiError()
+                         : ApiError{10124, "stream move already in progress: to cluster " +
+                                               base::GoQuote(before.move.value().cluster)};
+}
+
+NameRequest WhatIsNew(NameRequest::Kind kind, const StreamConfig* before, StreamConfig config) {
+  NameRequest wanted = {.kind = kind,
+                        .subjects = std::move(config.subjects),
+                        .placement = config.placement.value_or(Placement()),
+                        .replicas = config.replicas};
+  if (before == nullptr) return wanted;
+  if (before->placement == config.placement) wanted.placement.reset();
+  std::erase_if(wanted.subjects, [&](const std::string& subject) {
+    return std::ranges::any_of(before->subjects,
+                               [&](const auto& own) { return subject::Covers(own, subject); });
+  });
+  return wanted;
 }
 
 void Submit(const ApiRequest& request, NameRequest pending) {
@@ -83,19 +112,30 @@ void AnnounceStream(const Account& account, const std::string& name) {
 }
 
 bool SeekInOtherClusters(const ApiRequest& request, const ApiError& refusal) {
-  if (request.context.stream != nullptr || request.names.empty() || !SpansClusters(request) ||
-      request.context.name == kFailureStrand ||
+  const Context& turn = request.context;
+  if (!turn.settings.shares_streams() || (turn.stream != nullptr && !turn.stream->config().move) ||
+      request.names.empty() || turn.name == kFailureStrand ||
       (refusal && refusal.number != StreamNotFound().number))
     return false;
   const Account& account = request.account;
   const std::string name(request.names[0]);
-  if (!IsAssetName(name) || account.listing().FindTaken(name) != nullptr ||
-      request.registry().CheckOnline(account, name))
+  const std::string_view type = TargetOf(request.message).type;
+  const auto listed = account.listing().FindTaken(name);
+  const StreamConfig* const own = turn.stream != nullptr ? &turn.stream->config() : listed.get();
+  if (own == nullptr) {
+    if (!SpansClusters(request) || type == "stream_create" || type == "stream_restore" ||
+        !IsAssetName(name) || request.registry().CheckOnline(account, name))
+      return false;
+  } else if (own->Is(MoveStage::kArrived)) {
+    // The cluster that it has left would bring it back.
+    if (type != "stream_delete") return false;
+  } else if (!own->is_hidden() ||
+             (!SpansClusters(request) && (type == "stream_info" || type == "stream_delete"))) {
     return false;
-  EngineContext& engine = request.context.engine;
-  const std::string owner = engine.directory.names().OwnerOf({account.name(), name});
-  if (owner.empty() || !ForwardToCluster(engine, CopyOf(account, request.message), owner))
-    Submit(request, {.kind = NameRequest::Kind::kLookup});
+  }
+  const std::string owner = turn.engine.directory.names().OwnerOf({account.name(), name});
+  if (owner.empty() || !ForwardToCluster(turn.engine, CopyOf(account, request.message), owner))
+    own != nullptr ? RepeatLater(request) : Submit(request, {.kind = NameRequest::Kind::kLookup});
   return true;
 }
 
@@ -113,42 +153,52 @@ bool ForwardEarlyRead(const Account& account, const Incoming& message) {
   return engine.host.SendToCluster(owner, AsOutgoing(account.id(), request));
 }
 
-std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, const StreamConfig& config,
+std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, StreamConfig& config,
                                              ApiAnswer& answer) {
   using Kind = NameRequest::Kind;
-  if (!SpansClusters(request)) return nullptr;
+  if (!request.context.settings.shares_streams()) return nullptr;
   const std::string_view type = TargetOf(request.message).type;
   const Kind kind = type == "stream_create"   ? Kind::kCreate
                     : type == "stream_update" ? Kind::kUpdate
                                               : Kind::kRestore;
   const auto before = request.account.listing().FindTaken(config.name);
+  if (before != nullptr) config.move = before->move;
   if ((before != nullptr) != (kind == Kind::kUpdate)) return nullptr;
   StreamConfig whole = config;
-  if (const ApiError error = request.account.Complete(false, whole)) {
-    answer.Fail(error);
+  ApiError error = request.account.Complete(false, whole);
+  if (!error && before != nullptr) error = CheckUpdateInMove(*before, whole);
+  if (error) answer.Fail(error);
+  if (error || !SpansClusters(request)) return nullptr;
+  NameRequest wanted = WhatIsNew(kind, before.get(), std::move(whole));
+  if (wanted.subjects.empty() && !wanted.placement) return nullptr;
+  if (request.registry().DeferForServers(request, wanted.replicas, answer)) return nullptr;
+  if (wanted.placement && config.Is(MoveStage::kArrived)) {
+    RepeatLater(request);
+    answer.Defer();
     return nullptr;
   }
-  if (before != nullptr) {
-    std::erase_if(whole.subjects, [&](const std::string& subject) {
-      return std::ranges::any_of(before->subjects,
-                                 [&](const auto& own) { return subject::Covers(own, subject); });
-    });
-    if (whole.subjects.empty()) return nullptr;
-  }
-  if (request.registry().DeferForServers(request, whole.replicas, answer)) return nullptr;
   EngineContext& engine = request.context.engine;
   if (engine.supercluster != nullptr && request.context.name == kMetaStrand)
     engine.supercluster->CheckTerm();
-  if (auto claim =
-          engine.directory.names().Take({request.account.name(), config.name}, whole.subjects))
-    return claim;
-  Submit(request,
-         {.kind = kind,
-          .subjects = std::move(whole.subjects),
-          .placement = before != nullptr ? Placement() : whole.placement.value_or(Placement()),
-          .replicas = whole.replicas});
-  answer.Defer();
-  return nullptr;
+  auto claim =
+      engine.directory.names().Take({request.account.name(), config.name}, wanted.subjects);
+  if (claim == nullptr || claim->placement != wanted.placement.value_or(Placement())) {
+    Submit(request, std::move(wanted));
+    answer.Defer();
+  } else if (claim->cluster != engine.settings.gateway_name) {
+    config.move = {MoveStage::kCopying, claim->cluster, engine.random.Next() >> 12U};
+  } else if (wanted.placement) {
+    config.move.reset();
+  }
+  return claim;
+}
+
+void RepeatLater(const ApiRequest& request) {
+  constexpr uint64_t kStepMs = 25;
+  OnFirstShard(request.context.engine,
+               [copy = CopyOf(request.account, request.message)](Supercluster& all) {
+                 all.Delay(copy, kStepMs * (HopsOf(copy) + 1));
+               });
 }
 
 bool ForwardToCluster(EngineContext& engine, note::Request request, const std::string& cluster) {

@@ -20,8 +20,8 @@ bool SeekInOtherClusters(const ApiRequest& request, const ApiError& refusal);
 bool ForwardEarlyRead(const Account& account, const Incoming& message);
 
 /// Before a creation, a restore or an update. If the answer is then neither deferred nor failed,
-/// the request may go on while the result lives.
-std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, const StreamConfig& config,
+/// the request may go on while the result lives. It sets `config.move`.
+std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, StreamConfig& config,
                                              ApiAnswer& answer);
 
 /// Whether the request is about the streams of all clusters.
@@ -29,11 +29,13 @@ bool SpansClusters(const ApiRequest& request);
 ApiError Unavailable(const std::string& why);
 ApiError ClusterUnreachable(const std::string& cluster);
 
-// Three ends of a deferred request.
+// The ends of a deferred request.
 /// False: there is no link. The other cluster answers the client.
 bool ForwardToCluster(EngineContext& engine, note::Request request, const std::string& cluster);
 /// Publishes it in this cluster again, so that whoever leads by now takes it as a new one.
 void RepeatRequest(EngineContext& engine, note::Request request);
+/// The same after a pause, which grows with each time.
+void RepeatLater(const ApiRequest& request);
 void FailRequest(EngineContext& engine, note::Request request, ApiError error);
 
 }  // namespace martlet::jetstream

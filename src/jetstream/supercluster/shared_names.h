@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "jetstream/stream/stream_config.h"
 #include "jetstream/stream_key.h"
 
 namespace martlet::jetstream {
@@ -15,6 +16,8 @@ namespace martlet::jetstream {
 /// The other clusters have agreed to a name and its subjects. They stay claimed while this lives.
 struct NameClaim {
   std::vector<std::string> subjects;
+  Placement placement;
+  std::string cluster;                // that fits it
   std::atomic<bool> is_void = false;  // the leader that has got it has gone
 };
 

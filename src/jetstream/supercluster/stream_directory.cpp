@@ -1,5 +1,6 @@
 #include "jetstream/supercluster/stream_directory.h"
 
+#include <algorithm>
 #include <set>
 
 #include "base/hash.h"
@@ -23,7 +24,7 @@ void IndexEntry(const DirectoryEntry& entry, bool adds, StreamDirectory::OfClust
 
 size_t DirectoryEntry::bytes() const {
   constexpr size_t kOverhead = 32;
-  size_t sum = kOverhead + key.account.size() + key.name.size();
+  size_t sum = kOverhead + key.account.size() + key.name.size() + config.size();
   for (const auto* const list : {&subjects, &claimed_subjects}) {
     for (const std::string& subject : *list) sum += kOverhead + subject.size();
   }
@@ -53,10 +54,22 @@ const DirectoryEntry* StreamDirectory::Find(const std::string& cluster,
 }
 
 std::vector<std::string> StreamDirectory::Owners(const StreamKey& key) const {
-  std::vector<std::string> owners;
+  std::vector<const DirectoryEntry*> entries;
   for (const auto& [name, cluster] : clusters_) {
     const auto found = cluster.entries.find(key);
-    if (found != cluster.entries.end() && found->second.exists) owners.push_back(name);
+    if (found != cluster.entries.end() && found->second.exists) entries.push_back(&found->second);
+  }
+  return OwnersAmong(entries);
+}
+
+std::vector<std::string> OwnersAmong(const std::vector<const DirectoryEntry*>& entries) {
+  std::vector<std::string> owners;
+  for (const DirectoryEntry* const entry : entries) {
+    const auto succeeds_it = [&](const DirectoryEntry* other) {
+      return entry->move && entry->move->stage == MoveStage::kCopying &&
+             entry->move->cluster == other->cluster;
+    };
+    if (std::ranges::none_of(entries, succeeds_it)) owners.push_back(entry->cluster);
   }
   return owners;
 }

@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "jetstream/move/move_state.h"
 #include "jetstream/stream_key.h"
 #include "subject/filter_tree.h"
 
@@ -19,9 +21,13 @@ struct DirectoryEntry {
   uint64_t version = 0;  // of its cluster, at its last change
   bool exists = false;
   bool is_confirmed = false;  // a quorum has known no other stream of that name
-  bool is_claimed = false;    // a creation or an update is under way
+  bool is_claimed = false;    // a creation, an update or a move is under way
   std::vector<std::string> subjects = {};
   std::vector<std::string> claimed_subjects = {};
+  std::optional<MoveState> move = {};
+  // Of a stream that is leaving.
+  std::string config = {};
+  int64_t created_ns = 0;
 
   bool is_removed() const { return !exists && !is_claimed; }
   /// Whether a stream that its cluster has under this name is the rightful one.
@@ -38,6 +44,9 @@ struct DirectoryEntry {
     field("is_claimed", self.is_claimed);
     field("subjects", self.subjects);
     field("claimed_subjects", self.claimed_subjects);
+    field.Optional("move", self.move);
+    field.Optional("config", self.config);
+    field.Optional("created", self.created_ns);
   }
   friend bool operator==(const DirectoryEntry&, const DirectoryEntry&) = default;
 };
@@ -82,6 +91,8 @@ struct DirectoryChange {
   friend bool operator==(const DirectoryChange&, const DirectoryChange&) = default;
 };
 
+/// The clusters of these existing streams of one name, except those that it has left by now.
+std::vector<std::string> OwnersAmong(const std::vector<const DirectoryEntry*>& entries);
 uint64_t HashOfKey(const StreamKey& key);
 /// What it adds to the digest of its cluster; 0 for null.
 uint64_t DigestOf(const DirectoryEntry* entry);

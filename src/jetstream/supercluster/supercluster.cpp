@@ -26,13 +26,17 @@ Supercluster::Supercluster(EngineContext& engine)
       syncs_(inbox_, engine.settings.system_account.value(), kSyncSubject,
              Handler::Bind<&Supercluster::OnSync>(this)),
       forgets_(LastingStrand(engine, kMetaStrand), engine.settings.system_account.value(),
-               kForgetSubject, Handler::Bind<&Supercluster::OnForget>(this)) {
+               kForgetSubject, Handler::Bind<&Supercluster::OnForget>(this)),
+      move_reports_(LastingStrand(engine, kMetaStrand), engine.settings.system_account.value(),
+                    MoveReportSubject(engine.settings.gateway_name),
+                    Handler::Bind<&Supercluster::OnMoveReport>(this)) {
   engine_.supercluster = this;
   engine_.timers.Arm(tick_timer_, 1);
 }
 
 bool Supercluster::is_idle() const {
-  return requests_.empty() && calls_.is_idle() && (!leader_ || !leader_->requests().has_clients());
+  return requests_.empty() && delayed_.empty() && calls_.is_idle() &&
+         (!leader_ || !leader_->requests().has_clients());
 }
 
 void Supercluster::OnTick() {
@@ -57,6 +61,21 @@ void Supercluster::Submit(NameRequest request) {
   request_bytes_ += request.request.bytes();
   request.since = engine_.timers.now();
   requests_.push_back(std::move(request));
+  WantWork();
+}
+
+void Supercluster::Delay(note::Request request, uint64_t delay_ms) {
+  if (request_bytes_ + request.bytes() > kQueuedBytesMax)
+    return FailRequest(engine_, std::move(request), NoCluster());
+  request_bytes_ += request.bytes();
+  delayed_.emplace(engine_.timers.now() + delay_ms, std::move(request));
+  WantWork();
+}
+
+void Supercluster::OnMoveReport(const Incoming& message) {
+  const std::optional<MoveReport> report = ReadMoveReport(message.body);
+  if (!report || !leader_) return;
+  leader_->moves().OnReport(*report);
   WantWork();
 }
 
@@ -120,6 +139,10 @@ bool Supercluster::Commit(const DirectoryChange& change) {
 
 void Supercluster::AdmitRequests() {
   constexpr uint64_t kBehindOthersMs = 30'000;
+  while (!delayed_.empty() && delayed_.begin()->first <= engine_.timers.now()) {
+    request_bytes_ -= delayed_.begin()->second.bytes();
+    RepeatRequest(engine_, std::move(delayed_.extract(delayed_.begin()).mapped()));
+  }
   for (const uint64_t now = engine_.timers.now(); !requests_.empty(); requests_.pop_front()) {
     NameRequest& next = requests_.front();
     const bool has_room = leader_ && leader_->requests().size() < PendingRequests::kActiveMax;
@@ -146,13 +169,14 @@ void Supercluster::Work() {
   if (term_ && !leader_ && store_.is_settled()) leader_.emplace(engine_, store_);
   AdmitRequests();
   message_bytes_ = 0;
+  if (!soon_timer_.armed() && (!is_idle() || (leader_ && leader_->requests().has_claims())))
+    engine_.timers.Arm(soon_timer_, kSoonMs);
   if (!leader_) return messages_.clear();
   const DirectoryChange change = leader_->Prepare(std::exchange(messages_, {}));
   if ((!change.empty() || leader_->owes_answers()) && !Commit(change)) return;
   leader_->Finish();
+  if (leader_->moves().Advance()) WantWork();
   if (leader_->has_changes()) WantWork();
-  if ((!is_idle() || leader_->requests().has_claims()) && !soon_timer_.armed())
-    engine_.timers.Arm(soon_timer_, kSoonMs);
 }
 
 ApiError Supercluster::Forget(const std::string& cluster) {
@@ -189,7 +213,7 @@ void Supercluster::OnForget(const Incoming& message) {
     Strands::Current().Send(message.account, message.reply, {}, answer.Finish());
 }
 
-void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) const {
+void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
   constexpr size_t kNamedMax = 20;
   const StreamDirectory& directory = store_.directory();
   const std::string& self = engine_.settings.gateway_name;
@@ -205,6 +229,7 @@ void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) const {
                           "for good, send its name to " +
                           std::string(kForgetSubject) + "."});
   }
+  if (leader_) leader_->moves().Diagnose(out);
   size_t twins = 0;
   for (const auto& [key, marks] : marks_.all()) {
     const std::vector<std::string> owners = directory.Owners(key);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -35,11 +36,13 @@ class Supercluster {
   bool is_idle() const;
 
   void Submit(NameRequest request);
+  /// Calls RepeatRequest() after that time.
+  void Delay(note::Request request, uint64_t delay_ms);
   /// A stream or an entry of that name has changed.
   void Review(const StreamKey& key);
   void ReviewAll();
   void OnMetaChanged(const MetaDelta& delta);
-  void Diagnose(std::vector<metrics::Diagnosis>& out) const;
+  void Diagnose(std::vector<metrics::Diagnosis>& out);
 
   // In the turn of the meta strand.
   void Work();
@@ -50,6 +53,7 @@ class Supercluster {
   void WantWork();
   void OnTick();
   void OnSync(const Incoming& message);
+  void OnMoveReport(const Incoming& message);
   void OnForget(const Incoming& message);
   ApiError Forget(const std::string& cluster);
   void AdmitRequests();
@@ -64,10 +68,12 @@ class Supercluster {
   ClusterCalls calls_{inbox_, store_};
   Inlet syncs_;
   Inlet forgets_;
+  Inlet move_reports_;
   std::optional<DirectoryStore::Term> term_;
   std::optional<DirectoryLeader> leader_;
   const StreamDirectory* reviewed_ = nullptr;
   std::deque<NameRequest> requests_;
+  std::multimap<uint64_t, note::Request> delayed_;
   size_t request_bytes_ = 0;
   std::vector<SyncMessage> messages_;
   size_t message_bytes_ = 0;

@@ -204,7 +204,7 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
     if (status == 0) messages.push_back(message);
     if (world_.IsCalmSince(began)) {
       if (has_ended) Fail("a second answer", Label() + " " + what + ": " + message.Describe());
-      if (status != 0 && (status != 408 || Now() < began + expires / 2))
+      if (status != 0 && (status != 408 || (Now() < began + expires / 2 && !world_.has_moves)))
         Fail(absl::StrCat("error ", status), Label() + " " + what + ": " + message.Describe());
     }
     has_ended |= status != 0 || std::ssize(messages) == batch;

@@ -1,0 +1,150 @@
+#include "jetstream/move/move_source.h"
+
+#include <algorithm>
+
+#include "jetstream/consumer/consumer.h"
+#include "jetstream/move/move_relay.h"
+#include "jetstream/move/move_steps.h"
+#include "jetstream/replication/transfer_rules.h"
+#include "jetstream/replication/wire.h"
+
+namespace martlet::jetstream {
+
+MoveSource::MoveSource(Stream& stream, StreamWriter& writer)
+    : stream_(stream),
+      writer_(writer),
+      pulls_(context_, context_.settings.system_account.value(), MovePullSubject(move_.id),
+             Handler::Bind<&MoveSource::OnPull>(this)) {
+  checks_publishes_ = stream.config().is_hidden();
+  stream.set_observer([this](const Operation& operation) { OnOperation(operation); });
+}
+
+// Any later leader must assume that the end has been sent.
+bool MoveSource::Follow(bool was_serving) {
+  const StreamConfig& config = stream_.config();
+  if (was_serving && config.is_hidden()) {
+    is_draining_ = checks_publishes_ = true;
+    handled_.emplace();
+  }
+  return config.is_leaving() && config.move.value().id == move_.id;
+}
+
+bool MoveSource::Check(const Incoming& message) {
+  if (!is_draining_) return false;
+  if (handled_ && handled_->size() == kNotesMax) handled_.reset();
+  if (handled_) handled_->push_back(MessageKey(message, 0));
+  return true;
+}
+
+void MoveSource::OnOperation(const Operation& operation) {
+  const auto note = [this](uint64_t sequence, bool is_erased) {
+    if (sequence <= sent_up_to_) removed_.push_back(2 * sequence + (is_erased ? 1 : 0));
+  };
+  if (const auto* const remove = std::get_if<op::Remove>(&operation)) note(remove->sequence, false);
+  if (const auto* const erase = std::get_if<op::Erase>(&operation)) note(erase->sequence, true);
+  if (removed_.size() < kNotesMax) return;
+  session_ = sent_up_to_ = 0;
+  removed_.clear();
+}
+
+bool MoveSource::AddRuns(const MovePull& pull, MovePage& page) {
+  constexpr size_t kComparedMax = 16 * kSliceSteps;
+  std::vector<uint64_t> found;
+  log_.Collect({}, pull.compared_to + 1, kComparedMax, found);
+  page.up_to = std::min(pull.last_sequence,
+                        found.size() == kComparedMax ? found.back() : page.last_sequence);
+  for (const uint64_t sequence : found) {
+    if (sequence > page.up_to) break;
+    if (page.runs.empty() || page.runs.back() + 1 != sequence)
+      page.runs.insert(page.runs.end(), 2, sequence);
+    page.runs.back() = sequence;
+  }
+  store::StoredMessage last;
+  if (!page.runs.empty() && !stream_.Read(page.runs.back(), last)) return false;
+  page.sample = {last.sequence, last.time_ns};
+  return true;
+}
+
+bool MoveSource::AddMessages(const MovePull& pull, MovePage& page) {
+  constexpr uint64_t kPageBytesMax = 4 << 20;
+  const uint64_t bytes_max =
+      std::min({pull.bytes_max, kPageBytesMax,
+                static_cast<uint64_t>(context_.settings.max_pending_bytes) / 16});
+  const store::SubjectFilter all;
+  Slice slice(context_);
+  uint64_t at = log_.Next(all, pull.last_sequence + 1);
+  for (uint64_t bytes = 0; at != 0 && bytes <= bytes_max; at = log_.Next(all, at + 1)) {
+    store::StoredMessage one;
+    if (!stream_.Read(at, one)) return false;
+    page.messages.push_back({at, one.time_ns, std::string(one.subject), std::string(one.headers),
+                             std::string(one.body)});
+    bytes += log_.SizeOf(one.subject, one.headers, one.body);
+    context_.steps += StepsFor(one.body.size());
+    slice.YieldIfUsed();
+  }
+  page.up_to = at == 0 ? page.last_sequence : at - 1;
+  return true;
+}
+
+void MoveSource::Park() {
+  is_draining_ = false;
+  context_.engine.move_relays[{context_.account_name, context_.name}] =
+      std::make_shared<MoveRelay>(stream_, move_.cluster);
+  stream_.OfferDirectGet();
+}
+
+MoveEnd MoveSource::MakeEnd() {
+  constexpr size_t kIdsMax = 65536;
+  MoveEnd end = {.messages = log_.state().messages,
+                 .sources = stream_.storage().positions().Records(),
+                 .handled = handled_};
+  for (const auto& [name, consumer] : stream_.consumers())
+    end.consumers.push_back(consumer->Record());
+  const auto add = [&](const RecentIds::Id& id) {
+    if (id.sequence + kIdsMax > log_.state().last_sequence && !log_.Has(id.sequence))
+      end.removed_ids.push_back({id.sequence, id.time_ns, std::string(id.text)});
+  };
+  if (context_.earlier_ids != nullptr) context_.earlier_ids->ForEach(add);
+  writer_.ids().ForEach(add);
+  handover::Writer batches;
+  size_t bytes_left = 4 << 20;
+  stream_.intake().Export(batches, bytes_left);
+  end.batches = batches.bytes();
+  return end;
+}
+
+void MoveSource::OnPull(const Incoming& message) {
+  constexpr uint64_t kInFlightMs = 50;  // for publishes that were sent before the target listened
+  constexpr size_t kRemovalsMax = 8 * kSliceSteps;
+  std::optional<MovePull> pull = ReadMovePull(message.body);
+  if (!pull || stream_.storage().failed()) return;
+  if (session_ == 0) session_ = context_.random.Next() | 1U;
+  if (pull->session != session_) {
+    pull->compared_to = 0;
+    pull->removals = removals_taken_;
+  }
+  if (pull->removals < removals_taken_ || pull->removals - removals_taken_ > removed_.size())
+    return;
+  for (; removals_taken_ < pull->removals; ++removals_taken_) removed_.pop_front();
+  if (is_draining_ && pull->is_listening) {
+    parks_at_ = std::min(parks_at_, context_.timers.now() + kInFlightMs);
+    if (context_.timers.now() >= parks_at_ && pull->compared_to == pull->last_sequence) Park();
+  }
+  const store::LogState state = log_.state();
+  MovePage page = {pull->serial,        session_,           state.first_sequence,
+                   state.last_sequence, state.last_time_ns, stream_.config().is_hidden()};
+  page.removed.assign(removed_.begin(), removed_.begin() + static_cast<ptrdiff_t>(std::min(
+                                                               removed_.size(), kRemovalsMax)));
+  page.removals = removals_taken_ + page.removed.size();
+  if (!(pull->compared_to < pull->last_sequence ? AddRuns(*pull, page) : AddMessages(*pull, page)))
+    return;
+  sent_up_to_ = std::max(sent_up_to_, page.up_to);
+  if (page.up_to == page.last_sequence && page.removed.size() == removed_.size() &&
+      stream_.jobs().empty()) {
+    if (stream_.is_parked()) page.end = MakeEnd();
+    if (!page.is_frozen) ReportMove(stream_, MoveReport::Kind::kCaughtUp);
+  }
+  SendToOtherCopy(stream_, MovePageSubject(move_.id), ToWire(page));
+}
+
+}  // namespace martlet::jetstream

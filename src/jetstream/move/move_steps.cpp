@@ -1,0 +1,241 @@
+#include "jetstream/move/move_steps.h"
+
+#include <algorithm>
+
+#include "base/go_text.h"
+#include "jetstream/api/cluster_requests.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/replication/wire.h"
+#include "jetstream/strand.h"
+#include "jetstream/supercluster/own_streams.h"
+
+namespace martlet::jetstream {
+
+void ReportMove(const Stream& stream, MoveReport::Kind kind) {
+  Context& context = stream.context();
+  const MoveReport report = {kind,
+                             {context.account_name, context.name},
+                             stream.config().move.value().id,
+                             context.replica != nullptr ? context.replica->group().id() : 0};
+  context.outbox.Defer([&engine = context.engine, body = ToWire(report)] {
+    engine.host.Publish({.account = engine.settings.system_account.value(),
+                         .subject = MoveReportSubject(engine.settings.gateway_name),
+                         .body = body,
+                         .purpose = Purpose::kEvent});
+  });
+}
+
+void SendToOtherCopy(const Stream& stream, std::string subject, std::string body) {
+  Context& context = stream.context();
+  context.outbox.Defer([&context, cluster = stream.config().move.value().cluster,
+                        subject = std::move(subject), body = std::move(body)] {
+    if (context.stream == nullptr || context.stream->storage().failed()) return;
+    context.host.SendToCluster(
+        cluster,
+        {.account = context.settings.system_account.value(), .subject = subject, .body = body});
+  });
+}
+
+MoveStep NextMoveStep(const StreamDirectory& directory, const StreamKey& key, const MoveState& own,
+                      MoveReport::Kind report) {
+  using enum MoveStep;
+  const ClusterRecord& other = directory.Of(own.cluster).record;
+  if (other.is_forgotten) return kFinish;
+  if (other.complete_version == 0) return kWait;
+  const DirectoryEntry* const entry = directory.Find(own.cluster, key);
+  std::optional<MoveStage> theirs;
+  if (entry != nullptr && entry->move && entry->move->id == own.id) theirs = entry->move->stage;
+  switch (own.stage) {
+    case MoveStage::kCopying:
+      return theirs && report == MoveReport::Kind::kCaughtUp ? kFreeze : kWait;
+    case MoveStage::kFrozen:
+      return theirs == MoveStage::kArrived ? kRelease : kWait;
+    case MoveStage::kIncoming:
+      if (!theirs || report == MoveReport::Kind::kDiverged) return kDiscard;
+      return theirs == MoveStage::kFrozen && report == MoveReport::Kind::kComplete ? kArrive
+                                                                                   : kWait;
+    case MoveStage::kArrived:
+      return theirs ? kWait : kFinish;
+  }
+  return kWait;
+}
+
+MoveSteps::MoveSteps(EngineContext& engine, const StreamDirectory& directory,
+                     DirectoryExchange& exchange)
+    : engine_(engine), directory_(directory), exchange_(exchange) {
+  for (const auto& [name, cluster] : directory.clusters()) {
+    for (const auto& [key, entry] : cluster.entries) {
+      if (entry.move) OnChanged(key);
+    }
+  }
+}
+
+const DirectoryEntry* MoveSteps::FindOffer(const StreamKey& key) const {
+  for (const auto& [name, cluster] : directory_.clusters()) {
+    const DirectoryEntry* const entry = directory_.Find(name, key);
+    if (entry != nullptr && entry->move && entry->move->cluster == self_ && !entry->config.empty())
+      return entry;
+  }
+  return nullptr;
+}
+
+void MoveSteps::OnChanged(const StreamKey& key) {
+  const DirectoryEntry* const own = directory_.Find(self_, key);
+  if ((own != nullptr && own->move) || FindOffer(key) != nullptr)
+    moves_.try_emplace(key, std::make_shared<Move>());
+}
+
+void MoveSteps::OnReport(const MoveReport& report) {
+  const auto found = moves_.find(report.key);
+  const auto stream =
+      engine_.cluster != nullptr ? engine_.cluster->state().Find(report.key) : nullptr;
+  if (found != moves_.end() && report.group == (stream != nullptr ? stream->group : 0))
+    found->second->report = report;
+}
+
+bool MoveSteps::Advance() {
+  auto incoming = std::ranges::count_if(moves_, [&](const auto& one) {
+    const auto config = OwnStream(engine_, one.first).config;
+    return config != nullptr ? config->Is(MoveStage::kIncoming) : one.second->is_changing;
+  });
+  std::erase_if(moves_, [&](const auto& one) {
+    const auto& [key, move] = one;
+    if (move->is_changing || engine_.timers.now() < move->retries_at) return false;
+    const DirectoryEntry* const own = directory_.Find(self_, key);
+    if (const auto config = OwnStream(engine_, key).config; config != nullptr && config->move) {
+      if (own != nullptr && own->move == config->move) Continue(key, config);
+      return false;
+    }
+    exchange_.End(std::exchange(move->query, 0));
+    const DirectoryEntry* const offer = FindOffer(key);
+    if (offer != nullptr && !OwnSubjects(engine_, directory_, key) && incoming++ < kIncomingMax)
+      Accept(*offer);
+    return offer == nullptr;
+  });
+  return std::exchange(has_asked_, false);
+}
+
+void MoveSteps::Accept(const DirectoryEntry& offer) {
+  StreamConfig config;
+  if (!ReadFields(offer.config, {.strict = false}, config).empty() || config.name != offer.key.name)
+    return;
+  config.move = {MoveStage::kIncoming, offer.cluster, offer.move.value().id};
+  Apply({offer.key, nullptr, std::move(config), offer.created_ns});
+}
+
+// Or a majority could hear that the name is free here, and not that the target has it.
+bool MoveSteps::IsArrivalKnown(const StreamKey& key, const std::string& target) {
+  uint64_t& query = moves_.at(key)->query;
+  has_asked_ |= query == 0;
+  if (query == 0) query = exchange_.Ask(key, {});
+  NameVotes votes = exchange_.Votes(query);
+  std::erase_if(votes, [&](const auto& one) {
+    return std::ranges::count(one.second.conflicts, target, &DirectoryEntry::cluster) == 0;
+  });
+  return IsQuorum(directory_, self_, votes);
+}
+
+void MoveSteps::Continue(const StreamKey& key, const std::shared_ptr<const StreamConfig>& config) {
+  const MoveState& own = config->move.value();
+  const MoveReport report = moves_.at(key)->report;
+  const MoveStep step = NextMoveStep(directory_, key, own,
+                                     report.id == own.id ? report.kind : MoveReport::Kind::kNone);
+  const bool is_known = own.stage == MoveStage::kFrozen && IsArrivalKnown(key, own.cluster);
+  if (step == MoveStep::kWait || (step == MoveStep::kRelease && !is_known)) return;
+  if (step == MoveStep::kRelease || step == MoveStep::kDiscard) return Apply({key, config});
+  StreamConfig after = *config;
+  after.move = {step == MoveStep::kFreeze ? MoveStage::kFrozen : MoveStage::kArrived, own.cluster,
+                own.id};
+  if (step == MoveStep::kFinish) {
+    after.move.reset();
+    if (config->is_leaving()) after.placement.reset();
+    const bool is_done = own.stage == MoveStage::kArrived;
+    engine_.host.Report(
+        is_done ? base::LogLevel::kInfo : base::LogLevel::kError,
+        "JetStream stream '" + key.Label() +
+            (is_done ? "' has moved here from cluster "
+                     : "' goes on with what it has here, without the forgotten cluster ") +
+            base::GoQuote(own.cluster));
+  }
+  Apply({key, config, std::move(after)});
+}
+
+void MoveSteps::Apply(Change change) {
+  constexpr uint64_t kRetryMs = 1000;
+  const std::shared_ptr<Move> move = moves_.at(change.key);
+  const auto conclude = [move, key = change.key](EngineContext& first, const ApiError& error) {
+    move->is_changing = false;
+    move->report = {};
+    if (error) move->retries_at = first.timers.now() + kRetryMs;
+    if (std::exchange(move->error, error.text) != error.text && error)
+      first.host.Report(base::LogLevel::kWarning,
+                        "The move of JetStream stream '" + key.Label() + "' waits: " + error.text);
+  };
+  const Account* const account = engine_.find_account(change.key.account);
+  if (account == nullptr || !account->enabled()) {
+    engine_.host.WantAccount(change.key.account, false);
+    return conclude(engine_, NotEnabledForAccount());
+  }
+  if (change.before == nullptr) {
+    StreamConfig trial = change.after.value();
+    if (const ApiError error = account->Complete(false, trial)) return conclude(engine_, error);
+  }
+  if (engine_.cluster != nullptr) return conclude(engine_, ApplyInCluster(change));
+  move->is_changing = true;
+  const StreamKey key = change.key;
+  engine_.PostTo(key.account, key.name, [conclude, change = std::move(change)](Strand& turn) {
+    turn.engine.Post(0, [conclude, error = ApplyOnServer(turn, change)](EngineContext& first) {
+      conclude(first, error);
+    });
+  });
+}
+
+ApiError MoveSteps::ApplyInCluster(const Change& change) {
+  Cluster& cluster = *engine_.cluster;
+  if (!change.after)
+    return cluster.meta().Propose({.removed_streams = {change.key}}) ? ApiError() : NoCluster();
+  if (const auto before = cluster.state().Find(change.key)) {
+    Assignment stream = *before;
+    stream.config = *change.after;
+    ++stream.config_version;
+    return Assign(cluster, std::move(stream));
+  }
+  Assignment stream = {.key = change.key, .created_ns = change.created_ns, .config = *change.after};
+  ApiError error = engine_.find_account(change.key.account)->CheckRoomInCluster(stream.config);
+  if (!error)
+    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  return error ? error : Assign(cluster, std::move(stream));
+}
+
+ApiError MoveSteps::ApplyOnServer(Context& turn, const Change& change) {
+  Account* const account = turn.engine.find_account(change.key.account);
+  Stream* stream = turn.stream;
+  const bool is_unchanged = change.before == nullptr
+                                ? stream == nullptr
+                                : stream != nullptr && stream->config() == *change.before;
+  if (account == nullptr || turn.engine.cluster != nullptr || turn.engine.closes || !is_unchanged)
+    return {};
+  if (!change.after) return account->Delete(change.key.name);
+  if (stream != nullptr) return account->Reconfigure(*stream, *change.after);
+  if (change.after->replicas <= 1)
+    return account->Make(turn, *change.after, change.created_ns, stream);
+  std::string why = turn.host.WantCluster();
+  return why.empty() ? NoCluster() : ApiError{kNotClusteredError, std::move(why)};
+}
+
+void MoveSteps::Diagnose(std::vector<metrics::Diagnosis>& out) const {
+  constexpr size_t kNamedMax = 20;
+  size_t count = 0;
+  for (const auto& [key, move] : moves_) {
+    if (move->error.empty() || ++count > kNamedMax) continue;
+    out.push_back({.kind = "move_waits",
+                   .text = "The move of stream " + key.name + " of account " + key.account +
+                           " waits: " + move->error + ".",
+                   .fix = "Remove the cause, or cancel the move by setting its placement back.",
+                   .account = key.account,
+                   .stream = key.name});
+  }
+}
+
+}  // namespace martlet::jetstream

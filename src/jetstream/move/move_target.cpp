@@ -1,0 +1,173 @@
+#include "jetstream/move/move_target.h"
+
+#include <algorithm>
+
+#include "jetstream/account.h"
+#include "jetstream/move/move_steps.h"
+#include "jetstream/replication/request_router.h"
+#include "jetstream/replication/wire.h"
+
+namespace martlet::jetstream {
+
+MoveTarget::MoveTarget(Stream& stream, StreamWriter& writer) : stream_(stream), writer_(writer) {
+  pages_.emplace(context_, context_.settings.system_account.value(), MovePageSubject(move_.id),
+                 Handler::Bind<&MoveTarget::OnPage>(this));
+  context_.timers.Arm(timer_, 1);
+}
+
+bool MoveTarget::Follow(bool /*was_serving*/) {
+  if (pages_ && !stream_.config().is_hidden()) {
+    pages_.reset();
+    context_.timers.Arm(timer_, 1);
+  }
+  return !stream_.config().is_leaving();
+}
+
+bool MoveTarget::Check(const Incoming& message) {
+  if (!pages_ && kept_) HandleKept();
+  if (!kept_) return !handled_ || !handled_->Take(MessageKey(message, 0));
+  if (kept_bytes_ <= kKeptBytesMax)
+    kept_bytes_ += kept_->emplace_back(CopyOf(stream_.account(), message)).bytes();
+  return false;
+}
+
+void MoveTarget::HandleKept() {
+  constexpr uint64_t kLateCopiesMs = 60'000;
+  context_.timers.Arm(timer_, kLateCopiesMs);
+  const std::vector<note::Request> kept = std::exchange(kept_, std::nullopt).value();
+  if (!handled_) return;
+  for (const note::Request& one : kept) {
+    const Incoming message = ViewOf(stream_.account(), one);
+    one.subject.starts_with(kDirectPrefix) ? stream_.TakeDirectGet(message)
+                                           : stream_.intake().OnLatePublish(message);
+  }
+}
+
+void MoveTarget::OnTimer() {
+  constexpr uint64_t kReportMs = 100;
+  if (!pages_) {
+    if (kept_) return HandleKept();
+    checks_publishes_ = false;
+    return handled_.reset();
+  }
+  if (result_ == MoveReport::Kind::kNone) return Pull();
+  stream_.storage().Sync();
+  if (!stream_.storage().failed()) ReportMove(stream_, result_);
+  context_.timers.Arm(timer_, kReportMs);
+}
+
+// A repeated pull keeps its serial, or a slow link would never bring a page in time.
+void MoveTarget::Pull() {
+  constexpr uint64_t kFirstMs = 500;
+  constexpr uint64_t kLongestMs = 4000;
+  if (timeout_ms_ == 0) pulled_at_ = context_.timers.now();
+  timeout_ms_ = std::clamp(2 * timeout_ms_, kFirstMs, kLongestMs);
+  pull_.last_sequence = log_.state().last_sequence;
+  pull_.is_listening = *is_heard_;
+  SendToOtherCopy(stream_, MovePullSubject(move_.id), ToWire(pull_));
+  context_.timers.Arm(timer_, timeout_ms_);
+}
+
+void MoveTarget::OnPage(const Incoming& message) {
+  constexpr uint64_t kPromptMs = 400;
+  constexpr uint64_t kPollMs = 5;
+  constexpr uint64_t kRoomMs = 1000;
+  const std::optional<MovePage> page = ReadMovePage(message.body);
+  if (!page || page->serial != pull_.serial) return;
+  ++pull_.serial;
+  timeout_ms_ = 0;
+  // All accounts share the link.
+  pull_.bytes_max = std::clamp<uint64_t>(
+      context_.timers.now() < pulled_at_ + kPromptMs ? 2 * pull_.bytes_max : pull_.bytes_max / 2,
+      64 << 10, 4 << 20);
+  if (page->is_frozen && !std::exchange(listens_, true)) {
+    stream_.intake().Configure();
+    stream_.OfferDirectGet();
+    context_.host.AwaitClusters(stream_.account_id(), [is_heard = is_heard_] { *is_heard = true; });
+  }
+  const Outcome outcome = Take(*page);
+  if (outcome == Outcome::kDiverged) result_ = MoveReport::Kind::kDiverged;
+  if (!std::exchange(lacks_room_, outcome == Outcome::kNoRoom) && lacks_room_)
+    context_.host.Report(base::LogLevel::kWarning,
+                         "JetStream cannot store stream '" + stream_.Label() +
+                             "', so its move waits: a limit is reached, or the disk fails");
+  context_.timers.Arm(timer_, lacks_room_                                        ? kRoomMs
+                              : page->up_to == page->last_sequence && !page->end ? kPollMs
+                                                                                 : 1);
+}
+
+bool MoveTarget::RemoveRange(uint64_t first, uint64_t end) {
+  const store::SubjectFilter all;
+  Slice slice(context_);
+  for (uint64_t at = first; (at = log_.Next(all, at)) != 0 && at < end; --removals_left_) {
+    if (removals_left_ == 0 || !stream_.Remove(at)) return false;
+    slice.YieldIfUsed();
+  }
+  return true;
+}
+
+// Either side may have lost what it had not synced.
+MoveTarget::Outcome MoveTarget::Compare(const MovePage& page) {
+  uint64_t at = pull_.compared_to + 1;
+  for (size_t i = 0; i < page.runs.size(); i += 2) {
+    if (!RemoveRange(at, page.runs[i])) return Outcome::kAgain;
+    for (at = page.runs[i]; at <= page.runs[i + 1]; ++at) {
+      if (!log_.Has(at)) return Outcome::kDiverged;
+    }
+  }
+  if (store::StoredMessage own; !page.runs.empty() && (!log_.Read(page.sample.sequence, own) ||
+                                                       own.time_ns != page.sample.time_ns))
+    return log_.read_refused() ? Outcome::kNoRoom : Outcome::kDiverged;
+  return RemoveRange(at, page.up_to + 1) ? Outcome::kTaken : Outcome::kAgain;
+}
+
+MoveTarget::Outcome MoveTarget::Take(const MovePage& page) {
+  if (page.last_sequence < log_.state().last_sequence) return Outcome::kDiverged;
+  if (std::exchange(pull_.session, page.session) != page.session) pull_.compared_to = 0;
+  pull_.removals = page.removals;
+  removals_left_ = 16 * kSliceSteps;
+  for (const uint64_t removed : page.removed) {
+    if (removed % 2 != 0 && log_.PrepareRemoval(removed / 2) != nullptr)
+      stream_.Apply(op::Erase{removed / 2});
+    if (!RemoveRange(removed / 2, removed / 2 + 1)) pull_.session = 0;
+  }
+  if (pull_.session == 0 || !RemoveRange(1, page.first_sequence)) return Outcome::kAgain;
+  if (pull_.compared_to < pull_.last_sequence) {
+    if (const Outcome outcome = Compare(page); outcome != Outcome::kTaken) return outcome;
+  }
+  Slice slice(context_);
+  for (const MovedMessage& one : page.messages) {
+    const store::StoredMessage message = {one.sequence, one.time_ns, one.subject, one.headers,
+                                          one.body};
+    if (!writer_.HasRoomFor(message)) return Outcome::kNoRoom;
+    stream_.SkipTo(one.sequence - 1, one.time_ns);
+    stream_.Apply(op::Append{message});
+    pull_.compared_to = one.sequence;
+    context_.steps += StepsFor(one.body.size());
+    slice.YieldIfUsed();
+  }
+  stream_.SkipTo(page.up_to,
+                 page.up_to == page.last_sequence ? page.last_time_ns : log_.state().last_time_ns);
+  pull_.compared_to = page.up_to;
+  return page.end ? TakeEnd(*page.end) : Outcome::kTaken;
+}
+
+MoveTarget::Outcome MoveTarget::TakeEnd(const MoveEnd& end) {
+  if (end.messages != log_.state().messages) return Outcome::kDiverged;
+  for (const SourceRecord& one : end.sources) {
+    if (one.places.size() >= 2)
+      stream_.Apply(op::SourcePosition{
+          one.key, one.identity, {one.places.end()[-2], one.places.back()}, true});
+  }
+  if (!stream_.consumers().Import(end.consumers)) return Outcome::kNoRoom;
+  for (const MovedMessage& id : end.removed_ids)
+    stream_.RecallRemovedId(id.subject, id.sequence, id.time_ns);
+  if (end.handled) handled_.emplace().Assign(*end.handled);
+  handover::Failure failure;
+  handover::Reader batches(end.batches, failure);
+  stream_.intake().Import(batches);
+  result_ = MoveReport::Kind::kComplete;
+  return Outcome::kTaken;
+}
+
+}  // namespace martlet::jetstream
