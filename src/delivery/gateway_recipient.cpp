@@ -91,6 +91,7 @@ void GatewayRecipient::RewriteReply(Message& message, Origin origin) {
   const bool is_own = !own_domain_.empty() && !IsFromLeaf(origin);
   const auto ack = is_own ? subject::AckSubject::Parse(message.reply) : std::nullopt;
   if (ack && ack->cluster.empty()) {
+    if (keeps_short_acks_ && subject::AckMarkOf(message.reply) != 0) return;
     reply_.clear();
     subject::AppendMarkedAck(*ack, 0, subject_.erase());
     subject::AckSubject{.rest =

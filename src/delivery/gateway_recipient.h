@@ -57,7 +57,8 @@ class GatewayRecipient : public Session {
   bool shares_plain_ = true;  // see gateway::StreamTerms
   bool shares_streams_ = false;
   bool keeps_domain_ = false;
-  std::string own_domain_;  // empty: this cluster has no JetStream of its own
+  bool keeps_short_acks_ = false;  // their mark leads back here, and leaf nodes need no other form
+  std::string own_domain_;         // empty: this cluster has no JetStream of its own
   std::string peer_domain_;
   GatewayPace pace_;
   absl::flat_hash_map<uint64_t, unsigned> held_;  // publishers that wait, and their shards

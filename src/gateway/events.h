@@ -38,6 +38,8 @@ struct StreamTerms {
   bool shares_streams = false;
   /// The receiving cluster has the scope `supercluster`, and so takes its domain off by itself.
   bool keeps_domain = false;
+  /// This cluster has that scope, and the receiver has no JetStream apart from it.
+  bool keeps_short_acks = false;
   friend bool operator==(const StreamTerms&, const StreamTerms&) = default;
 };
 

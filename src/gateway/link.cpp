@@ -59,7 +59,8 @@ void Link::Export(handover::Writer& out) const {
   ExportCertificate(tls.get(), out);
   out.Number(check);
   out.Flag(has_lasted);
-  for (const bool flag : {has_separate_streams, streams.shares_streams, streams.keeps_domain})
+  for (const bool flag : {has_separate_streams, streams.shares_streams, streams.keeps_domain,
+                          streams.keeps_short_acks})
     out.Flag(flag);
 }
 
@@ -78,7 +79,8 @@ void Link::Import(handover::Reader& in) {
   tls = ImportCertificate(fields);
   check = fields.Number();
   has_lasted = fields.Flag();
-  for (bool* const flag : {&has_separate_streams, &streams.shares_streams, &streams.keeps_domain})
+  for (bool* const flag : {&has_separate_streams, &streams.shares_streams, &streams.keeps_domain,
+                           &streams.keeps_short_acks})
     *flag = fields.Flag();
 }
 

@@ -120,10 +120,12 @@ StreamTerms StreamSharing::TermsOf(const Link& link, const Known& known) const {
   const bool shares = remote.has_martlet_streams && remote.shares_streams;
   const bool uses_it =
       !known.own && !known.may_own && (known.others <= 1 || !remote.has_martlet_streams);
-  return {.shares_plain = uses_it && (!shares || &remote == known.entrance),
-          .has_domain = known.own,
-          .shares_streams = shares && (uses_it || core_.shares_streams()),
-          .keeps_domain = shares};
+  return {
+      .shares_plain = uses_it && (!shares || &remote == known.entrance),
+      .has_domain = known.own,
+      .shares_streams = shares && (uses_it || core_.shares_streams()),
+      .keeps_domain = shares,
+      .keeps_short_acks = core_.shares_streams() && link.is_martlet && !link.has_separate_streams};
 }
 
 void StreamSharing::Update() {

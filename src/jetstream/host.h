@@ -82,6 +82,7 @@ struct ClusterLink {
 class Host {
  public:
   static constexpr size_t kWalkedFilters = 1024;
+  static constexpr uint64_t kClustersTimeoutMs = 500;  // of AwaitClusters()
 
   virtual ~Host() = default;
 

@@ -41,6 +41,7 @@ fuzz_targets = [
   ['response_head', transport_dep],
   ['route_info', proto_dep],
   ['route_parser', proto_dep],
+  ['supercluster', jetstream_dep],
   ['s2_block', s2_dep],
   ['s2_reader', s2_dep],
   ['s2_round_trip', s2_dep],

@@ -4,7 +4,7 @@ import subprocess
 import pytest
 
 from harness import wait_for
-from region_streams import Visitor, only_in, start
+from region_streams import Visitor, only_in, sharing, start
 from superclusters import Stage
 from test_stream_clients import SEEN, UNABLE
 
@@ -47,6 +47,15 @@ def test_nats_py_reads_the_numbers_in_an_ack_subject_of_another_region(stage, bu
     output = subprocess.run([python, main.with_name("watch.py"), f"nats://a:p@127.0.0.1:{east[-1].port}", *domain],
                             check=True, text=True, stdout=subprocess.PIPE, timeout=60).stdout
     assert output == "a b\n"
+
+
+@pytest.mark.parametrize("name", ["cli", "go"])
+def test_clients_of_a_cluster_without_streams_need_no_domain(stage, built_client, name):
+    south = start(stage, "M-M-M-M", sharing()).servers[-1]
+    Visitor(south).add_stream("FIRST", "first")
+    output = subprocess.run([*built_client(name).streams_argv(), f"nats://a:p@127.0.0.1:{south.port}"], check=True,
+                            text=True, stdout=subprocess.PIPE, timeout=120).stdout
+    assert output.splitlines() == [f"{step} {seen}" for step, seen in SEEN.items() if step not in UNABLE[name]]
 
 
 def test_the_raft_of_nats_servers_passes_through_martlets(stage):

@@ -156,6 +156,13 @@ ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
 
 void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
   Cluster& cluster = *request.context.engine.cluster;
+  if (const auto leaving = cluster.state().Find(KeyOf(request));
+      leaving != nullptr && leaving->config.Is(MoveStage::kCopying)) {
+    StreamConfig config = leaving->config;
+    config.move.reset();
+    config.placement = Placement{.cluster = request.context.settings.gateway_name};
+    return UpdateInCluster(request, std::move(config), false, answer);
+  }
   if (const ApiError error = CancelMove(cluster, KeyOf(request))) return answer.Fail(error);
   if (const auto stream = FindAssignment(request, answer)) LeaveToLeader(request, *stream, answer);
 }

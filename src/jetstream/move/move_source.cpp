@@ -25,6 +25,7 @@ bool MoveSource::Follow(bool was_serving) {
   if (was_serving && config.is_hidden()) {
     is_draining_ = checks_publishes_ = true;
     handled_.emplace();
+    switches_until_ = context_.timers.now() + kSwitchMs;
   }
   return config.is_leaving() && config.move.value().id == move_.id;
 }
@@ -86,6 +87,23 @@ bool MoveSource::AddMessages(const MovePull& pull, MovePage& page) {
   return true;
 }
 
+// What was sent before the target listened comes only here, in front of its link's PONG. A fence
+// that has timed out is repeated, but a silent cluster must not stop the move.
+bool MoveSource::HasEarlierPublishes() {
+  constexpr int kFencesMax = 4;
+  if (passed_at_ != nullptr) {
+    if (*passed_at_ == 0) return false;
+    if (*passed_at_ < fenced_at_ + Host::kClustersTimeoutMs || fences_ == kFencesMax) return true;
+  }
+  ++fences_;
+  fenced_at_ = context_.timers.now();
+  passed_at_ = std::make_shared<uint64_t>(0);
+  context_.host.AwaitClusters(
+      stream_.account_id(),
+      [at = passed_at_, &timers = context_.engine.timers] { *at = timers.now(); });
+  return false;
+}
+
 void MoveSource::Park() {
   is_draining_ = false;
   context_.engine.move_relays[{context_.account_name, context_.name}] =
@@ -114,7 +132,6 @@ MoveEnd MoveSource::MakeEnd() {
 }
 
 void MoveSource::OnPull(const Incoming& message) {
-  constexpr uint64_t kInFlightMs = 50;  // for publishes that were sent before the target listened
   constexpr size_t kRemovalsMax = 8 * kSliceSteps;
   std::optional<MovePull> pull = ReadMovePull(message.body);
   if (!pull || stream_.storage().failed()) return;
@@ -126,10 +143,9 @@ void MoveSource::OnPull(const Incoming& message) {
   if (pull->removals < removals_taken_ || pull->removals - removals_taken_ > removed_.size())
     return;
   for (; removals_taken_ < pull->removals; ++removals_taken_) removed_.pop_front();
-  if (is_draining_ && pull->is_listening) {
-    parks_at_ = std::min(parks_at_, context_.timers.now() + kInFlightMs);
-    if (context_.timers.now() >= parks_at_ && pull->compared_to == pull->last_sequence) Park();
-  }
+  if (is_draining_ && pull->is_listening && HasEarlierPublishes() &&
+      pull->compared_to == pull->last_sequence)
+    Park();
   const store::LogState state = log_.state();
   MovePage page = {pull->serial,        session_,           state.first_sequence,
                    state.last_sequence, state.last_time_ns, stream_.config().is_hidden()};

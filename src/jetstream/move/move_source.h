@@ -31,6 +31,7 @@ class MoveSource final : public StreamMove {
   // False: the disk has refused a read.
   bool AddRuns(const MovePull& pull, MovePage& page);
   bool AddMessages(const MovePull& pull, MovePage& page);
+  bool HasEarlierPublishes();
   void Park();
   MoveEnd MakeEnd();
 
@@ -45,7 +46,9 @@ class MoveSource final : public StreamMove {
   uint64_t sent_up_to_ = 0;
   std::deque<uint64_t> removed_;
   std::optional<std::vector<uint64_t>> handled_;
-  uint64_t parks_at_ = UINT64_MAX;
+  int fences_ = 0;
+  uint64_t fenced_at_ = 0;
+  std::shared_ptr<uint64_t> passed_at_;  // 0: not yet
 };
 
 }  // namespace martlet::jetstream

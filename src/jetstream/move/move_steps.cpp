@@ -41,11 +41,16 @@ MoveStep NextMoveStep(const StreamDirectory& directory, const StreamKey& key, co
                       MoveReport::Kind report) {
   using enum MoveStep;
   const ClusterRecord& other = directory.Of(own.cluster).record;
-  if (other.is_forgotten) return kFinish;
+  if (other.is_forgotten)
+    return own.stage == MoveStage::kIncoming && report != MoveReport::Kind::kComplete ? kDiscard
+                                                                                      : kFinish;
   if (other.complete_version == 0) return kWait;
   const DirectoryEntry* const entry = directory.Find(own.cluster, key);
   std::optional<MoveStage> theirs;
   if (entry != nullptr && entry->move && entry->move->id == own.id) theirs = entry->move->stage;
+  // The target has a twin, as after it has forgotten this cluster.
+  if (own.stage <= MoveStage::kFrozen && !theirs && entry != nullptr && entry->exists)
+    return kFinish;
   switch (own.stage) {
     case MoveStage::kCopying:
       return theirs && report == MoveReport::Kind::kCaughtUp ? kFreeze : kWait;
@@ -151,12 +156,11 @@ void MoveSteps::Continue(const StreamKey& key, const std::shared_ptr<const Strea
     after.move.reset();
     if (config->is_leaving()) after.placement.reset();
     const bool is_done = own.stage == MoveStage::kArrived;
-    engine_.host.Report(
-        is_done ? base::LogLevel::kInfo : base::LogLevel::kError,
-        "JetStream stream '" + key.Label() +
-            (is_done ? "' has moved here from cluster "
-                     : "' goes on with what it has here, without the forgotten cluster ") +
-            base::GoQuote(own.cluster));
+    engine_.host.Report(is_done ? base::LogLevel::kInfo : base::LogLevel::kError,
+                        "JetStream stream '" + key.Label() +
+                            (is_done ? "' has moved here from cluster "
+                                     : "' stays here, without ending its move with cluster ") +
+                            base::GoQuote(own.cluster));
   }
   Apply({key, config, std::move(after)});
 }

@@ -34,6 +34,7 @@ bool MoveTarget::Check(const Incoming& message) {
 void MoveTarget::HandleKept() {
   constexpr uint64_t kLateCopiesMs = 60'000;
   context_.timers.Arm(timer_, kLateCopiesMs);
+  switches_until_ = 0;
   const std::vector<note::Request> kept = std::exchange(kept_, std::nullopt).value();
   if (!handled_) return;
   for (const note::Request& one : kept) {
@@ -81,6 +82,7 @@ void MoveTarget::OnPage(const Incoming& message) {
       context_.timers.now() < pulled_at_ + kPromptMs ? 2 * pull_.bytes_max : pull_.bytes_max / 2,
       64 << 10, 4 << 20);
   if (page->is_frozen && !std::exchange(listens_, true)) {
+    switches_until_ = context_.timers.now() + kSwitchMs;
     stream_.intake().Configure();
     stream_.OfferDirectGet();
     context_.host.AwaitClusters(stream_.account_id(), [is_heard = is_heard_] { *is_heard = true; });

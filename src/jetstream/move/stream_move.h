@@ -20,12 +20,18 @@ class StreamMove {
   /// Whether a target subscribes to its subjects already.
   bool listens() const { return listens_; }
 
+  /// Whether a change of leader or an upgrade should wait, since publishes would get no answer.
+  bool IsSwitching(uint64_t now) const { return now < switches_until_; }
+
  protected:
+  static constexpr uint64_t kSwitchMs = 3000;
+
   virtual bool Check(const Incoming& message) = 0;
 
   bool checks_publishes_ = true;
   bool is_draining_ = false;
   bool listens_ = false;
+  uint64_t switches_until_ = 0;
 };
 
 }  // namespace martlet::jetstream

@@ -214,6 +214,7 @@ struct Request {
   bool is_system = false;       // the answer goes to the system account
   bool may_be_heard = false;    // the receiver may have another copy
   uint64_t token = 0;           // not 0: it is repeated until a Receipt has this number
+  bool is_new_to_meta = false;  // no meta leader has performed or forwarded it
 
   size_t bytes() const {
     return sizeof *this + subject.size() + reply.size() + headers.size() + body.size();
@@ -231,6 +232,7 @@ struct Request {
     field("is_system", self.is_system);
     field("may_be_heard", self.may_be_heard);
     field("token", self.token);
+    field("is_new_to_meta", self.is_new_to_meta);
   }
 };
 

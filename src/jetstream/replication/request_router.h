@@ -97,7 +97,6 @@ class RequestRouter {
     bool may_lack_receipt = false;  // from the leader of its stream
     uint64_t heard_wall_ms = 0;     // in `recent_`
     uint64_t fence = 0;             // see AwaitsOwnCopy()
-    bool is_new_to_meta = false;    // no meta leader has had it
   };
   struct SystemWait {
     uint64_t key = 0;
@@ -106,6 +105,9 @@ class RequestRouter {
     std::function<void(Strand&)> refuse;
   };
 
+  static uint64_t RequestKey(const Account& account, const Incoming& message);
+  /// The clock of the timers leaves out a freeze.
+  uint64_t WallMs() const;
   /// Whether the meta leader decides about it.
   bool IsForMeta(const Account& account, const RequestTarget& target) const;
   /// Whether only the ledger knows if it had an answer, which may be from either kind of leader.
@@ -125,7 +127,8 @@ class RequestRouter {
   Strand& StrandOf(const Account& account, const RequestTarget& target, const Decision& decision);
   void Keep(Kept kept);
   /// For one that this server could not finish as the meta leader.
-  void KeepForMeta(const Account& account, const RequestTarget& target, const Incoming& message);
+  void KeepForMeta(const Account& account, const RequestTarget& target, const Incoming& message,
+                   bool is_handed_over = false);
   /// Whether the previous meta leader has taken it.
   bool TakeInherited(const Account& account, const RequestTarget& target, const Incoming& message);
   /// For the watched requests about that stream.

@@ -73,6 +73,7 @@ void ExternalOrigin::Leave() {
 // Streams of two clusters may have the same name, account and domain. Other origins keep the plain
 // name when a server gets gateways, because a work queue takes no second consumer.
 std::string ExternalOrigin::OwnName() {
+  if (!source_.external) return feed_.consumer();  // in one JetStream, and either stream may move
   is_in_other_cluster_ = is_in_other_cluster_ || context_.host.IsBehindGateway(account_, api_);
   if (!is_in_other_cluster_) return feed_.consumer();
   return feed_.consumer() + "-" + auth::ShortHash(context_.settings.gateway_name);

@@ -81,6 +81,9 @@ class Stream {
   bool Admit(const Incoming& message) {
     return move_ == nullptr ? !config_.is_hidden() : move_->Admit(message);
   }
+  bool is_switching() const {
+    return move_ != nullptr && move_->IsSwitching(context_.engine.timers.now());
+  }
   /// Whether only the move may change its messages.
   bool is_parked() const {
     return config_.is_hidden() && (move_ == nullptr || !move_->is_draining());

@@ -39,7 +39,7 @@ ClusterCalls::Texts ClusterCalls::Call(CallMessage::Kind kind, const std::string
 }
 
 void ClusterCalls::Watch(const std::string& cluster, note::Request request) {
-  constexpr uint64_t kTimeoutMs = 3000;
+  constexpr uint64_t kTimeoutMs = 4000;
   std::deque<Watched>& all = watched_[cluster];
   if (all.size() < kWatchedMax)
     all.push_back({++last_id_, engine_.timers.now() + kTimeoutMs, std::move(request)});

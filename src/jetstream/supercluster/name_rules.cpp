@@ -94,19 +94,23 @@ std::vector<DirectoryEntry> CurrentConflicts(const NameVotes& votes) {
   return conflicts;
 }
 
-std::string ChooseCluster(const StreamDirectory& directory, const std::string& self,
-                          const ClusterLinks& links, const Placement& placement, int64_t replicas) {
-  if (!placement.cluster.empty()) return placement.cluster;
-  if (placement.tags.empty()) return self;
+int64_t FittingServers(const ClusterRecord& cluster, const Placement& placement) {
   const auto fits = [&](const std::vector<std::string>& tags) {
     const ServerRecord server = {.tags = tags};
     return std::ranges::all_of(placement.tags, [&](const std::string& tag) {
       return tag.starts_with('!') ? !server.HasTag(tag.substr(1)) : server.HasTag(tag);
     });
   };
+  return std::ranges::count_if(cluster.server_tags, fits);
+}
+
+std::string ChooseCluster(const StreamDirectory& directory, const std::string& self,
+                          const ClusterLinks& links, const Placement& placement, int64_t replicas) {
+  if (!placement.cluster.empty()) return placement.cluster;
+  if (placement.tags.empty()) return self;
   // A cluster without replicated streams announces one server only, so fewer may do.
   const auto rank = [&](const std::string& name) {
-    const int64_t servers = std::ranges::count_if(directory.Of(name).record.server_tags, fits);
+    const int64_t servers = FittingServers(directory.Of(name).record, placement);
     return std::tuple(servers > 0, name == self || IsReachable(links, name), servers >= replicas,
                       name == self);
   };

@@ -134,6 +134,10 @@ bool PendingRequests::Ask(Active& one) {
       return Fail(
           one,
           {10005, "no suitable peers for placement, several clusters have a stream of this name"});
+    const ClusterRecord& target = directory_.Of(cluster).record;
+    if (target.server_tags.size() > 1 && FittingServers(target, placement) < one.replicas)
+      return Fail(one,
+                  {10005, "no suitable peers for placement in cluster " + base::GoQuote(cluster)});
     if (own == nullptr || !own->is_confirmed) return false;
   }
   const bool wants_claim =

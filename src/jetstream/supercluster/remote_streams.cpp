@@ -56,6 +56,10 @@ bool RemoteStreams::AddNames(const std::string& filter, std::vector<std::string>
     if (cluster != self) asked[cluster] = {filter};
   }
   const ClusterCalls::Texts replies = all->calls().Call(CallMessage::Kind::kNames, account, asked);
+  // A stream may have moved here meanwhile.
+  for (std::string& name : request_.account.listing().Names(filter))
+    names.push_back(std::move(name));
+  std::ranges::sort(names);
   for (const auto& [cluster, arguments] : asked) {
     const bool has_replied = replies.contains(cluster);
     for (const std::string& name : has_replied

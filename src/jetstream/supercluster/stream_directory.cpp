@@ -80,7 +80,7 @@ std::vector<std::string> StreamDirectory::Names(const std::string& cluster,
   const OfCluster& all = Of(cluster);
   std::set<std::string> names;
   const auto add = [&](const DirectoryEntry* entry) {
-    if (entry->exists) names.insert(entry->key.name);
+    if (entry->exists || entry->move) names.insert(entry->key.name);
     return true;
   };
   if (filter.empty()) {

@@ -60,6 +60,12 @@ void EngineHandover::Flush() {
   });
 }
 
+bool EngineHandover::is_flushed() const {
+  return unflushed_ == 0 && engine_.strands->AllOf([](Strand& strand) {
+    return strand.stream == nullptr || !strand.stream->is_switching();
+  });
+}
+
 void EngineHandover::BeginMoves() {
   moves_.clear();
   engine_.strands->ForEach([this](Strand& strand) {

@@ -38,7 +38,8 @@ class EngineHandover {
   /// Has the streams write what they have put off. If the disk refuses that, this engine can go on
   /// serving, whereas the next could not even start.
   void Flush();
-  bool is_flushed() const { return unflushed_ == 0; }
+  /// It also waits for the last step of moves between clusters.
+  bool is_flushed() const;
   /// Plans to move the messages that streams have in memory now; see KeptMemory::MoveBlock().
   void BeginMoves();
   /// Moves some megabytes. Returns true when none are left.

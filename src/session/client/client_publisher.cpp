@@ -20,6 +20,7 @@
 #include "session/system/user_info.h"
 #include "session/trace/traced_runs.h"
 #include "session/trace/tracer.h"
+#include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
@@ -287,6 +288,11 @@ bool ClientPublisher::TakeOwnAck(const Message& message) {
   const auto ack = subject::AckSubject::Parse(message.subject);
   if (!ack || ack->cluster.empty()) return false;
   std::string plain;
+  subject::AppendMarkedAck(*ack, 0, plain);
+  if (client_.permissions() != nullptr && client_.permissions()->DeniesPublish(plain)) {
+    Admit(message, false);
+    return true;
+  }
   if (!subject::Unqualify(message.subject, subject::DomainOfCluster(context_.options->gateway.name),
                           plain))
     return false;

@@ -37,6 +37,7 @@ void GatewaySession::Export(handover::Writer& out) {
   out.Flag(role_.takes_passed_on);
   out.Flag(shares_streams_);
   out.Flag(keeps_domain_);
+  out.Flag(role_.streams.keeps_short_acks);
 }
 
 GatewaySession::Identity GatewaySession::ImportIdentity(handover::Reader& in) {
@@ -77,6 +78,7 @@ void GatewaySession::Import(handover::Reader& in) {
   if (is_outbound()) interest_->peer().takes_passed_on = role_.takes_passed_on;
   role_.streams.shares_streams = fields.Flag();
   role_.streams.keeps_domain = fields.Flag();
+  role_.streams.keeps_short_acks = fields.Flag();
   SetStreamTerms(role_.streams);
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);

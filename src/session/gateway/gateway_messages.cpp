@@ -238,7 +238,9 @@ std::string_view GatewaySession::QualifiedReply(std::string_view reply) {
   Message split = {.reply = plain};
   SplitStreamReply(plain, split);
   const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(split.reply);
-  if (!ack || !ack->cluster.empty()) return reply;
+  if (!ack || !ack->cluster.empty() ||
+      subject::AckMarkOf(split.reply) == subject::AckMarkOfDomain(peer_domain_))
+    return reply;
   const LinkDirectory::Entry* const back = context().gateway->replies.FindCluster(cluster_hash_);
   const bool is_shared = back == nullptr
                              ? own_domain_.empty()

@@ -54,6 +54,7 @@ void GatewaySession::Enter(gateway::Register role) {
   if (is_outbound()) {
     context().stats.outbound_gateways.Add();
     interest_ = std::make_unique<GatewayInterest>(*this);
+
     PublishRoundTrip();
     const auto& slow_until = context().gateway->shared.SlowUntil(role_.cluster);
     if (context().now_ns < slow_until.load(std::memory_order_relaxed)) pace_.Distrust();
@@ -72,6 +73,7 @@ void GatewaySession::SetStreamTerms(gateway::StreamTerms terms) {
   shares_streams_ = terms.shares_streams;
   keeps_domain_ = terms.keeps_domain;
   if (interest_ != nullptr) {
+    keeps_short_acks_ = terms.keeps_short_acks && !interest_->peer().has_own_mark;
     interest_->peer().shares_plain.store(terms.shares_plain, std::memory_order_relaxed);
     interest_->peer().shares_streams.store(terms.shares_streams, std::memory_order_relaxed);
   }

@@ -32,6 +32,7 @@ static_assert(config::kStreamShardsMax <= jetstream::Directory::kShardsMax);
 
 static_assert(config::kStreamShardsMax <= proto::kRaftShardsMax);
 
+static_assert(jetstream::Host::kClustersTimeoutMs == session::Barriers::kGatewayTimeoutMs);
 static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
 
 // For a consumer of the same name in another cluster.

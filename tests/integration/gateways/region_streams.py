@@ -139,6 +139,11 @@ def only_in(*regions):
                                                                            B="jetstream: enabled")
 
 
+def sharing(more="", users=""):
+    """For start(): one JetStream, in which south has no store."""
+    return lambda region: only_in()(region) if region == "south" else with_streams("scope: supercluster", more, users)
+
+
 def shared_subjects(server):
     return [one["text"] for one in server.json("/diagz")["diagnoses"] if one["kind"] == "shared_subject"]
 

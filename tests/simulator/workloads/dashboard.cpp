@@ -16,7 +16,10 @@ void CheckAccount(const World& world, NatsClient& client) {
 
 void CheckNames(const World& world, NatsClient& client) {
   const std::vector<World::Stream> created = world.streams;
+  const Time began = Now();
   const std::optional<Message> names = client.Request("$JS.API.STREAM.NAMES", "");
+  // A region cannot know what has come to another one since they were cut apart.
+  if (!world.deployment.regions.empty() && !world.IsCalmSince(began)) return;
   for (const World::Stream& stream : created) {
     if (names && !absl::StrContains(names->body, '"' + stream.name + '"'))
       Fail("a stream is not listed", client.Label() + " " + stream.name);

@@ -1,0 +1,192 @@
+"""`scope: supercluster`: all regions have one set of streams."""
+import json
+
+import pytest
+
+from harness import wait_for
+from mqtt_wire import Device
+from region_streams import UNAVAILABLE, Visitor, sharing, start, with_streams
+
+NOT_FOUND = 10059
+
+
+def error_of(answer):
+    return answer.get("error", {}).get("err_code")
+
+
+def once(client, operation, **fields):
+    return json.loads(client.ask(client.prefix + operation, fields or b"").body)
+
+
+def diagnoses(server):
+    return {one["kind"] for one in server.json("/diagz")["diagnoses"]}
+
+
+def move(client, stream, region):
+    client.api("STREAM.UPDATE." + stream, **client.about(stream)["config"] | {"placement": {"cluster": region}})
+
+    def has_arrived():
+        info = client.about(stream)
+        return info["cluster"]["name"] == region and "martlet_move" not in info["config"]
+
+    wait_for(has_arrived, lambda: f"the end of the move: {client.about(stream)}")
+
+
+def test_all_regions_and_leaves_reach_a_stream_and_other_accounts_do_not(stage):
+    east, west, north, south = start(stage, "M-M-M-M", sharing(), hubs=True).servers
+    leaf = stage.leaf(east, user="a", command=stage.program()).wait_for_links()
+    assert Visitor(east).add_stream("S", "s", placement={"cluster": "west"})["cluster"]["name"] == "west"
+    Visitor(west).put("s")
+    for number, client in enumerate((Visitor(north), Visitor(south), Visitor(leaf, "east"))):
+        client.add_consumer("S", f"c{number}")
+        ack = client.pull("S", f"c{number}").reply
+        assert ack.startswith("$JS.ACK.S.")
+        client.insist(ack, b"+ACK")
+        assert client.progress("S", f"c{number}") == (1, 1, 0)
+    assert [one["state"]["messages"] for one in Visitor(south).api("STREAM.LIST")["streams"]] == [1]
+    assert error_of(Visitor(north).try_api("STREAM.CREATE.T", name="T", subjects=["s"])) == 10065
+    stranger = Visitor(north, user="b")
+    assert stranger.names() == []
+    assert error_of(stranger.try_api("STREAM.INFO.S")) == NOT_FOUND
+
+
+@pytest.mark.parametrize("mix", ["M-M", "MMM-MMM"])
+def test_a_deleted_name_is_free_for_another_region(stage, mix):
+    regions = start(stage, mix, sharing()).regions
+    for members in regions * 2:
+        client = Visitor(members[0])
+        assert client.add_stream("S", "s", num_replicas=len(members))["cluster"]["name"] == members[0].region
+        client.api("STREAM.DELETE.S")
+
+
+def test_a_minority_keeps_the_names_and_works_until_the_other_region_is_forgotten(stage):
+    east, west = start(stage, "M-M", sharing()).servers
+    Visitor(east).add_stream("FAR", "far")
+    Visitor(west).add_stream("NEAR", "near")
+    assert Visitor(west).count("FAR") == 0
+
+    def forget():
+        return json.loads(Visitor(west, user="sys").insist("$SYS.REQ.MARTLET.CLUSTER.FORGET", b"east").body)
+
+    assert "is connected" in forget()["error"]["description"]
+    east.kill()
+    west.kill()
+    west.start()
+    client = Visitor(west)
+    client.add_consumer("NEAR", "c")
+    assert error_of(once(client, "STREAM.INFO.FAR")) == UNAVAILABLE
+    assert error_of(once(client, "STREAM.CREATE.NEW", name="NEW")) == UNAVAILABLE
+    assert client.api("STREAM.LIST")["missing"] == ["FAR"]
+    assert west.json("/healthz")["status"] == "ok"
+    assert "cluster_unreachable" in diagnoses(west)
+    assert forget()["success"]
+    assert client.add_stream("FAR", "far")["cluster"]["name"] == "west"
+
+
+def test_a_silent_owner_is_unavailable(stage):
+    world = start(stage, "M-M", sharing(), relays=True)
+    client = Visitor(world.servers[0])
+    client.add_stream("S", "s", placement={"cluster": "west"})
+    world.freeze("west")
+    assert error_of(once(client, "STREAM.INFO.S")) == UNAVAILABLE
+    assert client.add_stream("T", "t")["cluster"]["name"] == "east"
+
+
+def test_twins_stay_local_until_one_is_deleted(stage):
+    east, west = servers = start(stage, "M-M", sharing()).servers
+    for server in servers:
+        Visitor(server, server.region).add_stream("KV_b", "$KV.b.>")
+    wait_for(lambda: all("twin_stream" in diagnoses(server) for server in servers), "the reports")
+    Visitor(east).put("$KV.b.k")
+    assert [Visitor(east, server.region).count("KV_b") for server in servers] == [1, 0]
+    Visitor(west, "east").api("STREAM.DELETE.KV_b")
+    Visitor(east).put("$KV.b.k")
+    assert Visitor(west).count("KV_b") == 1
+
+
+def test_clusters_with_different_scopes_stay_apart(stage):
+    servers = start(stage, "M-M", lambda region: sharing()(region) if region == "west" else with_streams()).servers
+    for server in servers:
+        Visitor(server).add_stream(server.region, server.region)
+    for server in servers:
+        assert Visitor(server).names() == [server.region]
+        assert "jetstream.scope differs" in server.log()
+
+
+@pytest.mark.parametrize("mix", ["M-M", "MMM-MMM"])
+def test_a_work_queue_moves_with_its_consumers_and_takes_an_earlier_ack(stage, mix):
+    world = start(stage, mix, sharing(), tls=True)
+    east, west = world.regions
+    client = Visitor(east[0])
+    client.add_stream("Q", "q", retention="workqueue", num_replicas=len(east))
+    client.add_consumer("Q", "c", ack_wait=600 * 10**9)
+    client.fill("q", 300, size=2000)
+    held, done = client.pull("Q", "c"), client.pull("Q", "c")
+    client.insist(done.reply, b"+ACK")
+    move(client, "Q", "west")
+    assert error_of(Visitor(east[0], "east").try_api("STREAM.INFO.Q")) == NOT_FOUND
+    client.insist(held.reply, b"+ACK")
+    for server in west:
+        server.kill()
+    world.heal()
+    assert client.progress("Q", "c") == (2, 2, 0)
+    assert client.put("q")["seq"] == 301
+    client.wait_for_count("Q", 299)
+
+
+@pytest.mark.parametrize("moved", ["Q", "COPY"])
+def test_a_work_queue_drains_into_its_source_after_moves(stage, moved):
+    client = Visitor(start(stage, "M-M", sharing()).servers[0])
+    client.add_stream("Q", "q", retention="workqueue")
+    client.add_stream("COPY", sources=[{"name": "Q"}])
+    for count, region in enumerate(("east", "west", "east"), 1):
+        move(client, moved, region)
+        client.put("q")
+        client.wait_for_count("COPY", count)
+        client.wait_for_count("Q", 0)
+
+
+def test_a_move_that_cannot_end_is_reported_and_cancelled(stage):
+    east, (west,) = start(stage, "MMM-M", sharing()).regions
+    client = Visitor(east[0])
+    config = client.add_stream("S", "s", num_replicas=3)["config"] | {"placement": {"cluster": "west"}}
+    client.api("STREAM.UPDATE.S", **config)
+    wait_for(lambda: "move_waits" in diagnoses(west), "the report")
+    assert client.put("s")["seq"] == 1
+    assert error_of(client.try_api("STREAM.UPDATE.S", **config | {"max_msgs": 5})) == 10124
+    assert "martlet_move" not in client.api("STREAM.CANCEL_MOVE.S")["config"]
+    wait_for(lambda: "move_waits" not in diagnoses(west), "its end")
+
+
+def test_a_device_takes_its_session_to_another_region(stage):
+    east, west = start(stage, "M-M", sharing("mqtt {listen: 127.0.0.1:-1}")).servers
+    login = {"user": "a", "password": "p"}
+    with Device(east) as first, Device(west) as second, Device(west) as late:
+        assert first.connect("van", clean=False, **login) == 0
+        first.subscribe("t", 1)
+        first.publish("state", b"kept", 1, retain=True)
+        assert second.connect("van", clean=False, **login) == 0 and second.session_present
+        first.closed()
+        assert late.connect("late", **login) == 0
+        late.publish("t", b"next", 1)
+        assert second.message().payload == b"next"
+        late.subscribe("state")
+        assert late.message().payload == b"kept"
+
+
+def test_in_the_other_scope_an_ack_follows_its_client_and_a_denial_covers_both_forms(stage):
+    users = '{user: limited, password: p, permissions {publish {deny: "$JS.ACK.Q.>"}}}'
+    servers = start(stage, "M-M", lambda region: with_streams(users=users)).servers
+    east, west = clients = [Visitor(server, user="b") for server in servers]
+    jobs = []
+    for server, client in zip(servers, clients, strict=True):
+        client.add_stream("Q", server.region, retention="workqueue")
+        client.add_consumer("Q", "c")
+        client.put(server.region)
+        jobs.append(client.pull("Q", "c"))
+    limited = Visitor(servers[1], user="limited")
+    limited.publish(jobs[1].reply.replace("ACK.", "ACK.west._."), b"+ACK")
+    limited.flush()
+    assert "Permissions Violation" in str(limited.errors)
+    west.insist(jobs[0].reply, b"+ACK")
+    assert (east.count("Q"), west.count("Q")) == (0, 1)
