@@ -101,6 +101,7 @@ void Consumer::RestoreFeatures(const ConsumerRecord& record) {
 void Consumer::Update(ConsumerConfig config) {
   const bool new_filters = config.AllFilters() != config_.AllFilters();
   const bool new_subject = config.deliver_subject != config_.deliver_subject;
+  const bool becomes_push = config.is_push() && !config_.is_push();
   const bool new_rate = config.rate_limit_bps != config_.rate_limit_bps;
   // A new threshold counts from now; else the update itself could delete the consumer.
   if (config.inactive_threshold_ns != config_.inactive_threshold_ns) shared_.Touch();
@@ -110,6 +111,11 @@ void Consumer::Update(ConsumerConfig config) {
   UnlistPush();
   config_ = std::move(config);
   ListPush();
+  if (becomes_push) {
+    inlets_.clear();
+    Subscribe();
+    push_.Start(context_.now());
+  }
   checkpoint_.ChangeAll();
   acks_.OnUpdate();
   if (pause_.is_active()) pause_.Tell();

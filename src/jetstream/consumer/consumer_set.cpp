@@ -46,6 +46,12 @@ ApiError SecondUnfiltered() {
   return {10099, "multiple non-filtered consumers not allowed on workqueue stream"};
 }
 
+bool IsFollowerBecomingRemote(const ConsumerConfig& before, const ConsumerConfig& after) {
+  return IsForFollower(before) && !before.is_push() && after.sourcing &&
+         after.ack_policy == AckPolicy::kFlowControl && before.direct == after.direct &&
+         before.memory_storage == after.memory_storage;
+}
+
 // `known` may be null.
 ApiError ReadFeatures(const Consumer* known, ConsumerConfig& config, QueueSettings& features) {
   config.metadata.erase(kActiveKey);
@@ -270,6 +276,11 @@ ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerC
     return {10100, "filtered consumer not unique on workqueue stream"};
   }
   if (config == known.config() && features == known.features()) return {};
+  // A move has put the follower into another cluster. Deleting its consumer would drop messages.
+  if (context_.settings.shares_streams() && IsFollowerBecomingRemote(known.config(), config)) {
+    known.Update(std::move(config));
+    return {};
+  }
   if (std::string wrong = CheckUpdate(known.config(), config); !wrong.empty()) {
     return {10012, std::move(wrong), 500};
   }

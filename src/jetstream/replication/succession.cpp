@@ -69,7 +69,7 @@ void Succession::TryHandOver() {
   constexpr uint64_t kTransferMs = 2000;
   if (replica_.leads() && strand_.stream->is_switching() && !replica_.outgoing.is_active() &&
       !cluster_.stops())
-    return replica_.FollowAt(replica_.now() + cluster_.TickMs());
+    return replica_.members.FollowBy(replica_.now() + cluster_.TickMs());
   if (cluster_.hands_over() && !hands_over_to_ && replica_.has_other_voters()) {
     if (!HandOver(0)) replica_.members.FollowBy(replica_.now() + raft::Node::kTickMs);
     return;
