@@ -20,11 +20,17 @@ struct SystemApiWanted {
   bool on = false;
 };
 
+/// On an outbound link: the same for subject::kLeaderlessMark.
+struct LeaderlessMarked {
+  LinkId link = 0;
+  bool on = false;
+};
+
 /// Until its link is registered, no input is read after a CONNECT or an INFO before Proceed or
 /// Close. The commands that frame an account's interest are not reported. LinkClosed is the last
 /// event of each link.
 using LinkEvent = std::variant<cluster::ConnectCame, cluster::InfoCame, cluster::ErrorCame,
-                               SystemApiWanted, cluster::LinkClosed>;
+                               SystemApiWanted, LeaderlessMarked, cluster::LinkClosed>;
 
 // Actions for a link ------------------------------------------------------------------------------
 

@@ -248,6 +248,7 @@ void Handshake::RegisterOutbound(Link& link, const proto::RouteInfo& info) {
   core_.deadlines.Set(link.id, core_.now_ms + kLastedMs);
   remote.is_up = core_.streams_changed = true;
   remote.wants_system_api = false;
+  remote.is_leaderless = false;
   gossip_.Replace(remote, info.gateway_urls);
   streams_.OnInfo(link, remote, info);
   Register(link, info);

@@ -74,6 +74,7 @@ void Remote::Export(handover::Writer& out) const {
   out.Number(size_with_streams);
   out.Number(own_size_with_streams);
   out.Flag(shares_streams);
+  out.Flag(is_leaderless);
 }
 
 void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
@@ -90,6 +91,7 @@ void Remote::Import(handover::Reader& in, const cluster::TimeShift& times) {
   size_with_streams = fields.Number();
   own_size_with_streams = fields.Number();
   shares_streams = fields.Flag();
+  is_leaderless = fields.Flag();
 }
 
 }  // namespace martlet::gateway

@@ -48,6 +48,7 @@ struct Remote {
   // These outlive a link, so that clients do not turn to another JetStream while it is down.
   bool has_martlet_streams = false;
   bool shares_streams = false;  // they have the scope `supercluster`
+  bool is_leaderless = false;
   bool wants_system_api = false;
   uint64_t size_with_streams = 0;  // the most members that it had with JetStream; 0: it has none
   uint64_t own_size_with_streams = 0;  // what it says of this cluster

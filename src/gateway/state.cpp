@@ -115,6 +115,13 @@ void Gateways::State::On(const SystemApiWanted& event) {
   core_.streams_changed = true;
 }
 
+void Gateways::State::On(const LeaderlessMarked& event) {
+  const Link* const link = core_.FindOpen(event.link);
+  if (link == nullptr || !link->up() || !link->is_outbound) return;
+  core_.remotes.at(link->cluster).is_leaderless = event.on;
+  core_.streams_changed = true;
+}
+
 void Gateways::State::On(const cluster::LinkClosed& event) {
   const auto found = core_.links.find(event.link);
   if (found == core_.links.end()) return;

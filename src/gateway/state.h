@@ -45,6 +45,7 @@ class Gateways::State {
   void On(const cluster::InfoCame& event);
   void On(const cluster::ErrorCame& event);
   void On(const SystemApiWanted& event);
+  void On(const LeaderlessMarked& event);
   void On(const cluster::LinkClosed& event);
 
  private:

@@ -93,8 +93,9 @@ StreamSharing::Known StreamSharing::Survey() const {
         remote.is_up && core_.neighbours.members.size() + 1 < remote.own_size_with_streams;
     if (remote.has_martlet_streams || (remote.size_with_streams > 0 && !remote.wants_system_api)) {
       if (!remote.shares_streams || !std::exchange(shared, true)) ++known.others;
-      if (known.entrance == nullptr && remote.is_up && remote.has_martlet_streams &&
-          remote.shares_streams)
+      const bool is_better =
+          known.entrance == nullptr || (known.entrance->is_leaderless && !remote.is_leaderless);
+      if (is_better && remote.is_up && remote.has_martlet_streams && remote.shares_streams)
         known.entrance = &remote;
     } else if (remote.wants_system_api) {
       foreign = true;

@@ -15,8 +15,8 @@ std::vector<std::string> ClustersWithStreams(const Core& core);
 
 /// Subjects without a domain must reach one JetStream at most. A cluster with Martlet's keeps them
 /// to itself. One without any sends them to a Martlet cluster only if it knows no other JetStream.
-/// Clusters with the scope `supercluster` count as one, and the first that is up takes its
-/// requests.
+/// Clusters with the scope `supercluster` count as one, and the first that is up and has a leader
+/// takes its requests.
 ///
 /// A member without a store that starts while the others are down cannot know of theirs, so other
 /// clusters remind it. They forget a JetStream when as many members are together without one.

@@ -40,6 +40,10 @@ inline bool KeepsOwnDomain(const Options& options, std::string_view subject) {
          IsStreamRequestIn(DomainOfCluster(options.gateway.name), subject);
 }
 
+/// In the system account. A server without a meta leader subscribes to it, so that clusters without
+/// JetStream send their requests to another cluster.
+inline constexpr std::string_view kLeaderlessMark = "$NRG.LEADERLESS";
+
 /// A stream whose name may also exist in another cluster must not be reached by interest. Its
 /// cluster tells all servers so by subscribing to such a filter for each of its subjects. They are
 /// in the system account, out of the reach of its users.

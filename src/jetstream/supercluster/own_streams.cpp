@@ -77,4 +77,17 @@ void LocalMarks::Review(const StreamDirectory& directory, const StreamKey& key) 
   }
 }
 
+void LeaderlessMark::Tick() {
+  constexpr uint64_t kElectionMs = 2000;
+  Cluster* const cluster = context_.engine.cluster;
+  const uint64_t now = context_.engine.timers.now();
+  if (cluster == nullptr || cluster->shared_meta().view().leader != 0) {
+    had_leader_at_ = now;
+    mark_.reset();
+  } else if (!mark_ && now >= had_leader_at_ + kElectionMs) {
+    mark_.emplace(context_, context_.settings.system_account.value(), subject::kLeaderlessMark,
+                  Handler::Bind<&LeaderlessMark::Ignore>(this));
+  }
+}
+
 }  // namespace martlet::jetstream

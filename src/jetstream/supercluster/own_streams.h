@@ -42,4 +42,21 @@ class LocalMarks {
   std::map<StreamKey, std::map<std::string, Inlet>> marks_;
 };
 
+/// Keeps subject::kLeaderlessMark. Not for a usual election, through which requests wait.
+///
+/// Thread: that of the first engine.
+class LeaderlessMark {
+ public:
+  explicit LeaderlessMark(Context& context) : context_(context) {}
+
+  void Tick();
+
+ private:
+  void Ignore(const Incoming& /*message*/) {}
+
+  Context& context_;
+  uint64_t had_leader_at_ = context_.engine.timers.now();
+  std::optional<Inlet> mark_;
+};
+
 }  // namespace martlet::jetstream

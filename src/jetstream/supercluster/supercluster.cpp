@@ -44,6 +44,7 @@ void Supercluster::OnTick() {
   if (engine_.closes) return;
   engine_.timers.Arm(tick_timer_, kTickMs);
   calls_.Tick();
+  leaderless_.Tick();
   if (engine_.cluster == nullptr || !is_idle()) WantWork();
 }
 

@@ -65,6 +65,7 @@ class Supercluster {
   DirectoryStore store_{engine_};
   Context& inbox_;  // its turns never wait
   LocalMarks marks_{inbox_};
+  LeaderlessMark leaderless_{inbox_};
   ClusterCalls calls_{inbox_, store_};
   Inlet syncs_;
   Inlet forgets_;

@@ -13,6 +13,7 @@
 #include "session/system/barriers.h"
 #include "session/system/linked_servers.h"
 #include "subject/cluster_scope.h"
+#include "subject/supercluster.h"
 
 namespace martlet::session {
 
@@ -237,6 +238,8 @@ void GatewaySession::OnInterest(const proto::RouteOp& op) {
   interest_->OnOperation(op, *account);
   if (interest_->wants_system_api() != before)
     host_.Report(gateway::SystemApiWanted{id(), !before});
+  if (op.subject == subject::kLeaderlessMark && op.account == context().options->system_account)
+    host_.Report(gateway::LeaderlessMarked{id(), adds});
 }
 
 void GatewaySession::OnParseError() {

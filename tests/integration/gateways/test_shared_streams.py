@@ -92,6 +92,17 @@ def test_a_silent_owner_is_unavailable(stage):
     assert client.add_stream("T", "t")["cluster"]["name"] == "east"
 
 
+def test_a_region_without_a_store_avoids_one_without_a_leader(stage):
+    east, (west,), _, (south,) = start(stage, "MM-M-M-M", sharing()).regions
+    Visitor(east[0]).add_stream("NEAR", "near", num_replicas=2)
+    Visitor(west).add_stream("S", "s")
+    east[1].kill()
+    client = Visitor(south.wait_for_gateways("east", "west", "north"))
+    wait_for(lambda: south.outbound().get("east", {}).get("name") == east[0].json("/varz")["server_id"], "the link")
+    assert client.add_consumer("S", "c")["cluster"]["name"] == "west"
+    assert client.add_stream("T", "t")["cluster"]["name"] == "north"
+
+
 def test_twins_stay_local_until_one_is_deleted(stage):
     east, west = servers = start(stage, "M-M", sharing()).servers
     for server in servers:
