@@ -270,6 +270,13 @@ bool Consumer::Needs(uint64_t sequence, std::string_view subject) const {
 }
 
 void Consumer::Pass(uint64_t up_to) {
+  // Those that were pushed before the follower moved into this cluster.
+  const auto& pending = acks_.state().pending();
+  if (config_.ack_policy == AckPolicy::kFlowControl && !pending.empty() &&
+      pending.begin()->first <= up_to) {
+    checkpoint_.Change();
+    acks_.Acknowledge(std::prev(pending.upper_bound(up_to))->first, 0, 1);
+  }
   for (uint64_t at = cursor_.NextMatch(); at != 0 && at <= up_to; at = cursor_.NextMatch()) {
     cursor_.Skip(at);
     acks_.Pass(at);

@@ -151,9 +151,10 @@ def test_a_work_queue_drains_into_its_source_after_moves(stage, moved):
     client.add_stream("Q", "q", retention="workqueue")
     client.add_stream("COPY", sources=[{"name": "Q"}])
     for count, region in enumerate(("east", "west", "east"), 1):
+        client.put("q")
         move(client, moved, region)
         client.put("q")
-        client.wait_for_count("COPY", count)
+        client.wait_for_count("COPY", 2 * count)
         client.wait_for_count("Q", 0)
 
 
