@@ -87,7 +87,10 @@ TEST(GatewayKeys, SayThatJetStreamIsOnePerCluster) {
   EXPECT_EQ(Adjustments(WithGateway("", "jetstream: true")),
             std::vector<std::string>{
                 "JetStream is one per cluster here, not one for the supercluster: other clusters "
-                "reach it with the domain \"A\" (docs/gateways-jetstream.md)"});
+                "reach it with the domain \"A\", and may have other streams of the same names. Set "
+                "jetstream.scope to supercluster for one set of names as in nats-server, or to "
+                "cluster to keep this (docs/gateways-jetstream.md)"});
+  EXPECT_TRUE(Adjustments(WithGateway("", "jetstream {scope: cluster}")).empty());
 }
 
 TEST(GatewayReload, RefusesWhatNeedsARestart) {
