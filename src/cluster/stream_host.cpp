@@ -275,7 +275,7 @@ void StreamHost::TellEngine() {
                       : core_.Say(LogLevel::kError, conflict_);
   }
   const bool serves = role_ == Role::kMember || role_ == Role::kHere;
-  neighbours_.Withhold(serves && !conflict_.empty());
+  neighbours_.Withhold(serves && !conflict_.empty(), founding_.record());
   if (!serves) return;
   StreamRoutes routes = {.members = neighbours_.MemberRoutes(founding_.record(), owner_.witness()),
                          .obstacle = founding_.obstacle()};

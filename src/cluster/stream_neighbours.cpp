@@ -122,11 +122,13 @@ void StreamNeighbours::Tell(Claim claim, const StoreNotice& notice) {
   }
 }
 
-void StreamNeighbours::Withhold(bool in_conflict) {
+void StreamNeighbours::Withhold(bool in_conflict, const StoreRecord& own) {
   if (!std::exchange(withholds_, in_conflict) && !in_conflict) return;
   for (const auto& [id, other] : others_) {
-    const bool on =
-        in_conflict && other.kind != Neighbour::Kind::kStore && other.claim != Claim::kNone;
+    // Also from a store that ignores them: a deletion can end the conflict, and the notice of that
+    // can overtake the request.
+    const bool on = in_conflict && !IsFellow(other, own) &&
+                    (other.claim != Claim::kNone || other.cluster() != 0);
     for (const LinkId link : core_.peers().Find(id)->Links()) {
       if (std::exchange(core_.links().at(link).withholds_jetstream, on) == on) continue;
       core_.Do(WithholdJetStream{.link = link, .on = on});

@@ -52,8 +52,8 @@ class StreamNeighbours {
   /// Follows the peers of the mesh.
   void Update();
   void Tell(Claim claim, const StoreNotice& notice);
-  /// Keeps messages for JetStream from the servers that claim it and would not ignore them.
-  void Withhold(bool in_conflict);
+  /// Keeps messages for JetStream from the servers that have another one.
+  void Withhold(bool in_conflict, const StoreRecord& own);
 
   const Others& all() const { return others_; }
   /// Valid until the next change.

@@ -136,9 +136,9 @@ TEST(StreamHost, TwoWithStreamsKeepTheirRouteAndIgnoreEachOther) {
   a.Hear(1, kSome);
   const std::string conflict = a.mesh().stream_host().conflict;
   EXPECT_TRUE(conflict.starts_with(R"(Both "A" and "B" have streams)")) << conflict;
-  EXPECT_EQ(a.Take(), (Lines{"[ERR] " + conflict, "engine hears 0 links"}));
+  EXPECT_EQ(a.Take(), (Lines{"[ERR] " + conflict, "#1 withhold", "engine hears 0 links"}));
   EXPECT_EQ(a.HearAndTake(1, kNone),
-            (Lines{"[INF] The servers agree about JetStream again", "engine"}));
+            (Lines{"[INF] The servers agree about JetStream again", "#1 pass on", "engine"}));
 }
 
 TEST(StreamHost, AnOldHolderHearsNothingThatMakesItCloseTheRoute) {
@@ -220,7 +220,7 @@ TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
   AcceptFrom(a, 2, "C", kStoreFields);
   a.Take();
   a.Hear(2, OfMember(3, 8));
-  EXPECT_EQ(a.TakeActions(), Lines{"engine #1 to 2 hears 1 links"});
+  EXPECT_EQ(a.TakeActions(), (Lines{"#2 withhold", "engine #1 to 2 hears 1 links"}));
   EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with(R"("A" and "C" are members of diff)"));
 }
 
