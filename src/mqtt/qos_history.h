@@ -38,6 +38,13 @@ class QosHistory {
       Add(qos, last);
     }
   }
+  /// No stored message with QoS 0 will be sent. If that is the present QoS, this needs EndAt().
+  void SkipQos0(uint8_t present) {
+    for (Span& span : spans_) {
+      if (span.qos == 0) span.qos = kUnsubscribed;
+    }
+    if (present == 0) Add(kUnsubscribed);
+  }
   /// No message up to this one will come again.
   void DropUpTo(uint64_t sequence) {
     std::erase_if(spans_, [&](const Span& span) { return span.last <= sequence; });

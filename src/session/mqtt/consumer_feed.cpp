@@ -42,6 +42,11 @@ std::string_view ConsumerFeed::group() const { return mqtt::SplitFilter(key_).gr
 
 bool ConsumerFeed::Start() {
   if (exists_ || call_ != nullptr) return false;
+  // After a crash the consumer may have forgotten deliveries, and QoS 0 must not come twice.
+  if (!is_shared() && *sent_ == mqtt::kUnknownSequence) {
+    stored_->history.SkipQos0(qos());
+    if (stored_->history.is_open()) feeds_.AskLastSequence(*this);
+  }
   is_new_ ? Create() : LookUp();
   return true;
 }

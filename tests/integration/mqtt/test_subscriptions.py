@@ -64,6 +64,19 @@ def test_a_filter_raised_from_qos_0_skips_no_message_that_equals_a_forwarded_one
     assert own.messages[-2].payload == b"on"
 
 
+def test_a_filter_lowered_to_qos_0_repeats_nothing_after_a_kill(broker: Any, device: Any) -> None:
+    one = broker()
+    own = device(one, "d", clean=False)
+    own.subscribe("t", 1)
+    for number in range(5):
+        own.subscribe("t", 0)
+        device(one, "w").publish("t", b"%d" % number, 1)
+        assert own.message().payload == b"%d" % number
+        one.kill()
+        one.start()
+        own = device(one, "d", clean=False)
+
+
 def test_pipelined_requests_share_their_saves_and_reads(broker: Any, device: Any) -> None:
     one = broker("consumer_memory_storage: true")
     own = device(one, "d", clean=False)

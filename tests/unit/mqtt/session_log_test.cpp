@@ -119,6 +119,18 @@ TEST_F(MqttSessionLog, AnEarlierReaderNeitherResumesNorSweepsASplitSession) {
   EXPECT_FALSE(Sweep(seen, int64_t{1} << 50, true, 60).saves);
 }
 
+TEST(MqttQosHistory, SkipsOnlyStoredMessagesWithQos0) {
+  QosHistory history;
+  history.Add(0, 1);
+  history.Add(1, 2);
+  history.SkipQos0(0);
+  history.EndAt(3);
+  EXPECT_EQ(history.QosAt(1, 0), kUnsubscribed);
+  EXPECT_EQ(history.QosAt(2, 0), 1);
+  EXPECT_EQ(history.QosAt(3, 0), kUnsubscribed);
+  EXPECT_EQ(history.QosAt(4, 0), 0);
+}
+
 TEST(MqttQosHistory, MessagesKeepTheirQos) {
   QosHistory history;
   const auto all = [&] {
