@@ -5,6 +5,7 @@
 #include "delivery/delivery.h"
 #include "delivery/leaf_peer.h"
 #include "session/client/client_session.h"
+#include "session/leaf/leaf_link.h"
 #include "session/routed_message.h"
 #include "session/shard_context.h"
 #include "subject/ack_mark.h"
@@ -50,6 +51,7 @@ void EarlyReads::OnTimer() {
         ClientSession& client = AsClient(*found->second);
         if (client.closing() || client.account() != account) return;
         const Message request = MessageOf(op, account, nullptr);
+        if (LeafLink* const link = client.leaf()) return link->traffic()->PublishHeld(request);
         if (context_.delivery->Publish(request, &client)) return;
         context_.stats.unwanted.Add();
         context_.delivery->AnswerNoResponders(request, client);

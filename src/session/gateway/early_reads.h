@@ -1,4 +1,4 @@
-// Pulls and direct gets of clients that come before another cluster's interest in them.
+// Pulls and direct gets of clients and leaf nodes that come before another cluster's interest.
 #pragma once
 
 #include <cstdint>

@@ -187,13 +187,10 @@ void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo)
   });
 }
 
-Source LeafPublisher::LinkSource() const {
-  return {&client_, client_.id(), context_.shard, UINT64_MAX,
-          role_.is_spoke ? Origin::kUplink : Origin::kDownlink};
-}
-
 void LeafPublisher::DeliverUntraced(const Message& run, const subject::MatchResult& match) {
-  if (!context_.delivery->PublishLinked(run, queues_, LinkSource(), match))
+  if (context_.delivery->PublishLinked(run, queues_, LinkSource(), match)) return;
+  if (context_.gateway == nullptr || queues_ || run.reply.empty() || run.trail_bytes != 0 ||
+      !context_.gateway->early_reads.Hold(run, client_.id()))
     context_.stats.lost_interest.Add(run.count);
 }
 

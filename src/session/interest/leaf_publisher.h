@@ -38,7 +38,7 @@ class LeafPublisher {
   [[gnu::noinline]] void PublishInspected(Message message);
   void PublishRuns(Message message, uint64_t steps, subject::MatchCache::Memo& memo);
   void Deliver(const Message& run, subject::MatchCache::Memo& memo);
-  Source LinkSource() const;
+  Source LinkSource() const { return traffic_.AsSource(); }
   void DeliverUntraced(const Message& run, const subject::MatchResult& match);
 
   ClientSession& client_;

@@ -295,6 +295,21 @@ LeafTraffic::Fault LeafTraffic::OnMessage(const proto::RouteOp& op,
              : Fault::kForbiddenMessage;
 }
 
+void LeafTraffic::PublishHeld(Message request) {
+  ShardContext& context = client_.context();
+  request.set_leaf_origin(wanted_->leaf()->origin);
+  context.delivery->leaves().set_hub(wanted_->leaf()->origin);
+  if (!context.delivery->PublishLinked(request, std::nullopt, AsSource(),
+                                       context.cache.Match(request.account, request.subject)))
+    context.stats.lost_interest.Add();
+  context.delivery->leaves().set_hub(kNoLeafOrigin);
+}
+
+Source LeafTraffic::AsSource() const {
+  return {&client_, client_.id(), client_.context().shard, UINT64_MAX,
+          role_.is_spoke ? Origin::kUplink : Origin::kDownlink};
+}
+
 // An upgrade -------------------------------------------------------------------------------------
 
 void LeafTraffic::Export(handover::Writer& out) const {

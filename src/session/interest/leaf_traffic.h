@@ -48,6 +48,9 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   Fault OnInterest(const proto::RouteOp& op);
   /// LMSG or HMSG, and the run behind it. The caller pauses if the outbox has deferred records.
   Fault OnMessage(const proto::RouteOp& op, Intake<proto::RouteParser>& input);
+  /// A request that OnMessage() has admitted, and EarlyReads has held.
+  void PublishHeld(Message request);
+  Source AsSource() const;
   /// The argument of a +OK: a leaf::DepthsLine, or the trail of the messages up to the next one.
   void OnOk(std::string_view argument);
   /// Whether the trail shows that a route has brought this message; see delivery/member_mark.h.
