@@ -77,7 +77,7 @@ class Fault {
     NatsClient client(world_, chance_, absl::StrCat("mover", Now()));
     const auto info = client.Request("$JS.API.STREAM.INFO." + stream.name, "");
     if (!info) return;
-    world_.has_moves = true;
+    world_.moved_streams.insert(stream.name);
     Order("app", "$JS.API.STREAM.UPDATE." + stream.name,
           stream.Config(static_cast<int>(info->Number("config.num_replicas"))));
   }

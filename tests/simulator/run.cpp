@@ -145,7 +145,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   AwaitHealth(world);
   world.ends_at = Now() + 2 * kSecond;
   workloads.JoinAll();
-  if (world.has_moves) CheckMovesEnd(world, chance);
+  if (!world.moved_streams.empty()) CheckMovesEnd(world, chance);
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);

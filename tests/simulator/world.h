@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,7 @@ struct World {
   struct Stream {
     std::string name;
     std::string fields;  // of its configuration
+    Time created_at = 0;
 
     std::string Config(int replicas) const {
       return R"({"name":")" + name + R"(","num_replicas":)" + std::to_string(replicas) + "," +
@@ -89,7 +91,7 @@ struct World {
   Time failing_since = kNever;
   bool is_upgrading = false;
   /// Between regions. Each ends the waiting pull requests of its stream.
-  bool has_moves = false;
+  std::set<std::string, std::less<>> moved_streams;
   /// Its restarts count as planned.
   Node* without_clients = nullptr;
   /// For the operator's step-downs and scaling.

@@ -204,7 +204,8 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
     if (status == 0) messages.push_back(message);
     if (world_.IsCalmSince(began)) {
       if (has_ended) Fail("a second answer", Label() + " " + what + ": " + message.Describe());
-      if (status != 0 && (status != 408 || (Now() < began + expires / 2 && !world_.has_moves)))
+      const bool has_moved = world_.moved_streams.contains(consumer.substr(0, consumer.find('.')));
+      if (status != 0 && (status != 408 || (Now() < began + expires / 2 && !has_moved)))
         Fail(absl::StrCat("error ", status), Label() + " " + what + ": " + message.Describe());
     }
     has_ended |= status != 0 || std::ssize(messages) == batch;

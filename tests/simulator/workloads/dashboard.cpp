@@ -19,8 +19,11 @@ void CheckNames(const World& world, NatsClient& client) {
   const Time began = Now();
   const std::optional<Message> names = client.Request("$JS.API.STREAM.NAMES", "");
   // A region cannot know what has come to another one since they were cut apart.
-  if (!world.deployment.regions.empty() && !world.IsCalmSince(began)) return;
+  const bool may_lag = !world.deployment.regions.empty() && !world.IsCalmSince(began);
   for (const World::Stream& stream : created) {
+    if (may_lag &&
+        (!world.WasCalmAt(stream.created_at) || world.moved_streams.contains(stream.name)))
+      continue;
     if (names && !absl::StrContains(names->body, '"' + stream.name + '"'))
       Fail("a stream is not listed", client.Label() + " " + stream.name);
   }

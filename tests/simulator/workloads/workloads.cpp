@@ -7,7 +7,7 @@ namespace martlet::simulator {
 void CreateStream(World& world, Chance& chance, const World::Stream& stream) {
   NatsClient(world, chance, "create-" + stream.name)
       .Retry("$JS.API.STREAM.CREATE." + stream.name, stream.Config(world.PickReplicas(chance)));
-  world.streams.push_back(stream);
+  world.streams.emplace_back(stream).created_at = Now();
 }
 
 void ComeAndGo(const World& world, Chance& chance, NatsClient& client) {
