@@ -44,9 +44,10 @@ struct MovedMessage {
   using IsObject = void;
   uint64_t sequence = 0;
   int64_t time_ns = 0;
-  std::string subject = {};  // or its Nats-Msg-Id alone
+  std::string subject = {};
   std::string headers = {};
   std::string body = {};
+  bool is_removed = false;  // it only carries its Nats-Msg-Id
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -55,6 +56,7 @@ struct MovedMessage {
     field("subject", self.subject);
     field("headers", self.headers);
     field("body", self.body);
+    field("is_removed", self.is_removed);
   }
 };
 
@@ -64,7 +66,6 @@ struct MoveEnd {
   uint64_t messages = 0;
   std::vector<ConsumerRecord> consumers = {};
   std::vector<SourceRecord> sources = {};
-  std::vector<MovedMessage> removed_ids = {};
   /// MessageKey() of the publishes since the freeze. Nothing: they are not known.
   std::optional<std::vector<uint64_t>> handled = {};
   std::string batches = {};  // the open ones, as for an upgrade
@@ -74,7 +75,6 @@ struct MoveEnd {
     field("messages", self.messages);
     field("consumers", self.consumers);
     field("sources", self.sources);
-    field("removed_ids", self.removed_ids);
     field("handled", self.handled);
     field("batches", self.batches);
   }

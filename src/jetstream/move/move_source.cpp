@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/headers.h"
 #include "jetstream/move/move_relay.h"
 #include "jetstream/move/move_steps.h"
 #include "jetstream/replication/transfer_rules.h"
@@ -84,7 +85,32 @@ bool MoveSource::AddMessages(const MovePull& pull, MovePage& page) {
     slice.YieldIfUsed();
   }
   page.up_to = at == 0 ? page.last_sequence : at - 1;
+  AddRemovedIds(pull.last_sequence, bytes_max, page);
   return true;
+}
+
+// The replicas of the target learn ids only from messages. If there are many, the page ends
+// earlier.
+void MoveSource::AddRemovedIds(uint64_t after, uint64_t bytes_max, MovePage& page) {
+  const auto add = [&](const RecentIds& ids) {
+    uint64_t bytes = 0;
+    ids.ForEachAfter(after, [&](const RecentIds::Id& id) {
+      if (id.sequence > page.up_to) return false;
+      if (log_.Has(id.sequence)) return true;
+      page.messages.push_back(
+          {.sequence = id.sequence, .time_ns = id.time_ns, .subject = "_", .is_removed = true});
+      AddHeader(page.messages.back().headers, "Nats-Msg-Id", id.text);
+      bytes += sizeof(MovedMessage) + id.text.size();
+      if (bytes > bytes_max) page.up_to = id.sequence;
+      return true;
+    });
+  };
+  if (context_.earlier_ids != nullptr) add(*context_.earlier_ids);
+  add(writer_.ids());
+  std::vector<MovedMessage>& all = page.messages;
+  std::erase_if(all, [&](const MovedMessage& one) { return one.sequence > page.up_to; });
+  std::ranges::sort(all, {}, &MovedMessage::sequence);
+  all.erase(std::ranges::unique(all, {}, &MovedMessage::sequence).begin(), all.end());
 }
 
 // What was sent before the target listened comes only here, in front of its link's PONG. A fence
@@ -112,18 +138,11 @@ void MoveSource::Park() {
 }
 
 MoveEnd MoveSource::MakeEnd() {
-  constexpr size_t kIdsMax = 65536;
   MoveEnd end = {.messages = log_.state().messages,
                  .sources = stream_.storage().positions().Records(),
                  .handled = handled_};
   for (const auto& [name, consumer] : stream_.consumers())
     end.consumers.push_back(consumer->Record());
-  const auto add = [&](const RecentIds::Id& id) {
-    if (id.sequence + kIdsMax > log_.state().last_sequence && !log_.Has(id.sequence))
-      end.removed_ids.push_back({id.sequence, id.time_ns, std::string(id.text)});
-  };
-  if (context_.earlier_ids != nullptr) context_.earlier_ids->ForEach(add);
-  writer_.ids().ForEach(add);
   handover::Writer batches;
   size_t bytes_left = 4 << 20;
   stream_.intake().Export(batches, bytes_left);

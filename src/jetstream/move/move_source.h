@@ -31,6 +31,7 @@ class MoveSource final : public StreamMove {
   // False: the disk has refused a read.
   bool AddRuns(const MovePull& pull, MovePage& page);
   bool AddMessages(const MovePull& pull, MovePage& page);
+  void AddRemovedIds(uint64_t after, uint64_t bytes_max, MovePage& page);
   bool HasEarlierPublishes();
   void Park();
   MoveEnd MakeEnd();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "jetstream/account.h"
+#include "jetstream/headers.h"
 #include "jetstream/move/move_steps.h"
 #include "jetstream/replication/request_router.h"
 #include "jetstream/replication/wire.h"
@@ -144,6 +145,10 @@ MoveTarget::Outcome MoveTarget::Take(const MovePage& page) {
     if (!writer_.HasRoomFor(message)) return Outcome::kNoRoom;
     stream_.SkipTo(one.sequence - 1, one.time_ns);
     stream_.Apply(op::Append{message});
+    if (const std::string_view id = HeaderOf(one.headers, "Nats-Msg-Id");
+        !id.empty() && one.time_ns > context_.now() - stream_.config().duplicate_window_ns)
+      stream_.RecallRemovedId(id, one.sequence, one.time_ns);
+    if (one.is_removed && !stream_.Remove(one.sequence)) return Outcome::kDiverged;
     pull_.compared_to = one.sequence;
     context_.steps += StepsFor(one.body.size());
     slice.YieldIfUsed();
@@ -162,8 +167,6 @@ MoveTarget::Outcome MoveTarget::TakeEnd(const MoveEnd& end) {
           one.key, one.identity, {one.places.end()[-2], one.places.back()}, true});
   }
   if (!stream_.consumers().Import(end.consumers)) return Outcome::kNoRoom;
-  for (const MovedMessage& id : end.removed_ids)
-    stream_.RecallRemovedId(id.subject, id.sequence, id.time_ns);
   if (end.handled) handled_.emplace().Assign(*end.handled);
   handover::Failure failure;
   handover::Reader batches(end.batches, failure);

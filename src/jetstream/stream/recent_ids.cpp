@@ -266,6 +266,18 @@ void RecentIds::ForEach(absl::FunctionRef<void(const Id&)> visit) const {
   }
 }
 
+void RecentIds::ForEachAfter(uint64_t sequence, absl::FunctionRef<bool(const Id&)> visit) const {
+  if (ids_ == nullptr) return;
+  const std::deque<std::string>& chunks = ids_->chunks;
+  for (size_t at = 0; at < chunks.size(); ++at) {
+    if (at + 1 < chunks.size() && HeadOfIds(chunks[at + 1]).sequence <= sequence) continue;
+    size_t offset = at == 0 ? ids_->oldest : sizeof(IdChunkHead);
+    for (Id id; ReadRecentId(chunks[at], offset, id);) {
+      if (id.sequence > sequence && !visit(id)) return;
+    }
+  }
+}
+
 size_t RecentIds::capacity() const {
   size_t slots = 0;
   for (size_t at = 0; ids_ != nullptr && at < ids_->parts.size(); ++at)

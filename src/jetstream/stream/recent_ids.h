@@ -53,6 +53,8 @@ class RecentIds {
   Id oldest() const;
   Id newest() const;
   void ForEach(absl::FunctionRef<void(const Id&)> visit) const;
+  /// Those of later messages, while `visit` returns true.
+  void ForEachAfter(uint64_t sequence, absl::FunctionRef<bool(const Id&)> visit) const;
   /// How many its tables have room for.
   size_t capacity() const;
 

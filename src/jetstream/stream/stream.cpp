@@ -99,7 +99,7 @@ void Stream::Update(StreamConfig config) {
   Configure();
   if (config_.is_hidden()) return;
   if (was_hidden) {
-    Recall(UINT64_MAX);
+    Recall(0);  // the ids have come with the pages
     retention_.CatchUp();
     for (const auto& [name, consumer] : consumers_) consumer->WantDelivery();
   }

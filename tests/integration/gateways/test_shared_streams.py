@@ -145,6 +145,26 @@ def test_a_work_queue_moves_with_its_consumers_and_takes_an_earlier_ack(stage, m
     client.wait_for_count("Q", 299)
 
 
+@pytest.mark.parametrize("mix", ["M-M", "MMM-MMM"])
+def test_the_ids_of_removed_messages_move_to_all_replicas(stage, mix):
+    east, _ = start(stage, mix, sharing()).regions
+    client = Visitor(east[0])
+    client.add_stream("S", "s", max_msgs=1, num_replicas=len(east), duplicate_window=3600 * 10**9)
+
+    def put_all():  # several pages
+        return [json.loads(client.insist("s", b"", headers={"Nats-Msg-Id": f"{i:02000}"}).body)["seq"]
+                for i in range(100)]
+
+    sequences = put_all()
+    move(client, "S", "west")
+    if len(east) > 1:
+        before = client.about("S")["cluster"]["leader"]
+        client.api("STREAM.LEADER.STEPDOWN.S")
+        wait_for(lambda: client.about("S")["cluster"].get("leader", before) != before, "another leader")
+    assert put_all() == sequences
+    assert client.count("S") == 1
+
+
 @pytest.mark.parametrize("moved", ["Q", "COPY"])
 def test_a_work_queue_drains_into_its_source_after_moves(stage, moved):
     client = Visitor(start(stage, "M-M", sharing()).servers[0])
