@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/go_text.h"
 #include "jetstream/strands.h"
+#include "jetstream/supercluster/own_streams.h"
 #include "jetstream/supercluster/requests.h"
 
 namespace martlet::jetstream {

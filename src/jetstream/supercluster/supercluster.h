@@ -9,7 +9,7 @@
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/supercluster/cluster_calls.h"
 #include "jetstream/supercluster/directory_leader.h"
-#include "jetstream/supercluster/own_streams.h"
+#include "jetstream/supercluster/marks.h"
 #include "metrics/diagnosis.h"
 
 namespace martlet::jetstream {
