@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/byte_count.h"
 #include "base/hash.h"
 #include "subject/cluster_scope.h"
 
@@ -40,22 +41,32 @@ void ForEachAckNumber(std::string_view rest, Each each) {
     const size_t end = rest.find('.', start);
     const std::string_view number = rest.substr(start, end - start);
     const size_t zeros =
-        number.empty() ? 0 : std::min(number.find_first_not_of('0'), number.size() - 1);
+        number.empty() ? 0
+                       : std::min(base::CountLeading(rest.substr(start), '0'), number.size() - 1);
     each(front, zeros, number.substr(zeros));
     start = end + 1;
   }
 }
 
-inline AckMark AckMarkOf(std::string_view subject) {
-  const std::optional<AckSubject> ack = AckSubject::Parse(subject);
-  if (!ack || !ack->cluster.empty()) return 0;
+/// Nothing: it is no AckSubject::rest.
+inline std::optional<AckMark> AckMarkOfRest(std::string_view rest) {
+  constexpr unsigned kNumbers = 5;
   AckMark mark = 0;
-  unsigned shift = 0;
-  ForEachAckNumber(ack->rest, [&](std::string_view, size_t zeros, std::string_view) {
-    mark |= static_cast<AckMark>(std::min<size_t>(zeros, kAckZerosMax)) << shift;
-    shift += kAckMarkBits;
+  unsigned count = 0;
+  ForEachAckNumber(rest, [&](std::string_view, size_t zeros, std::string_view) {
+    if (count < kNumbers)
+      mark |= static_cast<AckMark>(std::min<size_t>(zeros, kAckZerosMax)) << count * kAckMarkBits;
+    ++count;
   });
-  return mark;
+  return count == kNumbers ? std::optional(mark) : std::nullopt;
+}
+
+inline AckMark AckMarkOf(std::string_view subject) {
+  if (!subject.starts_with(AckSubject::kRoot)) return 0;
+  // Nearly every ack has the short form, which takes one pass.
+  if (const auto mark = AckMarkOfRest(subject.substr(AckSubject::kRoot.size()))) return *mark;
+  const std::optional<AckSubject> ack = AckSubject::Parse(subject);
+  return ack && ack->cluster.empty() ? AckMarkOfRest(ack->rest).value_or(0) : 0;
 }
 
 /// Appends the short form with that mark in place of any other.

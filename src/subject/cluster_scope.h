@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/byte_count.h"
+
 namespace martlet::subject {
 
 /// The domain by which other clusters reach this one's JetStream: its name, as one token.
@@ -35,10 +37,10 @@ struct AckSubject {
   bool is_long = false;      // it has a domain
 
   static std::optional<AckSubject> Parse(std::string_view subject) {
-    constexpr int kRestTokens = 7;
+    constexpr size_t kRestTokens = 7;
     if (!subject.starts_with(kRoot)) return std::nullopt;
     subject.remove_prefix(kRoot.size());
-    const auto tokens = std::ranges::count(subject, '.') + 1;
+    const auto tokens = base::CountByte(subject, '.') + 1;
     if (tokens == kRestTokens) return AckSubject{.cluster = {}, .rest = subject};
     if (tokens < kRestTokens + 2) return std::nullopt;
     const auto take = [&subject] {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/byte_count.h"
 #include "base/go_parse.h"
 #include "jetstream/advisory.h"
 #include "jetstream/consumer/queue_features.h"
@@ -49,7 +50,8 @@ AckSubject ReadAckSubject(std::string_view subject) {
   const auto number = [&](size_t at) -> uint64_t {
     uint64_t value = 0;
     const std::string_view token = tokens[numbers + at];
-    std::from_chars(token.data(), token.data() + token.size(), value);
+    std::from_chars(token.data() + base::CountLeading(token, '0'), token.data() + token.size(),
+                    value);
     return value;
   };
   return {number(0), number(1), number(2)};

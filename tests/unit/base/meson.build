@@ -1,6 +1,7 @@
 # Tests of src/base; sources by hand, in alphabetical order.
 test('base', executable('base_test',
   ['advertised_address_test.cpp',
+   'byte_count_test.cpp',
    'byte_ring_test.cpp',
    'cpu_list_test.cpp',
    'cpu_quota_test.cpp',
