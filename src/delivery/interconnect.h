@@ -81,6 +81,8 @@ class Interconnect {
   std::atomic<uint64_t>& interest_listeners() { return interest_listeners_; }
   /// The same for the shards that have links to leaf nodes or hubs.
   std::atomic<uint64_t>& leaf_listeners() { return leaf_listeners_; }
+  /// See session::FailoverHold. A route sets it before its interest leaves the index.
+  std::atomic<uint64_t>& failover_until_ns() { return failover_until_ns_; }
 
   /// The classes of filters (PickFence::ClassOf) for which a shard may have made queue picks that
   /// are not yet published in its rings.
@@ -180,6 +182,7 @@ class Interconnect {
   std::unique_ptr<Backlog[]> backlogs_;
   alignas(128) std::atomic<uint64_t> interest_listeners_{0};
   std::atomic<uint64_t> leaf_listeners_{0};
+  std::atomic<uint64_t> failover_until_ns_{0};
   std::atomic<uint64_t> crowded_{0};  // a bit for each shard; written once
   std::atomic<uint64_t> stream_shards_{0};
   alignas(128) std::atomic<int64_t> rough_waiting_bytes_{0};

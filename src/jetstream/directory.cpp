@@ -29,6 +29,17 @@ bool Directory::HasStreamsOf(const std::string& account) {
   return catalog.HasStreams();
 }
 
+void Directory::set_cluster_catalogs(std::shared_ptr<ClusterCatalogs> catalogs) {
+  const std::lock_guard lock(meta_mutex_);
+  cluster_catalogs_ = std::move(catalogs);
+}
+
+std::string Directory::FailoverQueueOf(const std::string& account, std::string_view subject) const {
+  const std::lock_guard lock(meta_mutex_);
+  return cluster_catalogs_ != nullptr ? cluster_catalogs_->FailoverQueueOf(account, subject)
+                                      : std::string();
+}
+
 void Directory::set_meta(std::string meta) {
   const std::lock_guard lock(meta_mutex_);
   meta_ = std::move(meta);

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "jetstream/replication/cluster_catalogs.h"
 #include "jetstream/replication/log_placement.h"
 #include "jetstream/replication/meta_requests.h"
 #include "jetstream/stream/offline_streams.h"
@@ -89,6 +90,9 @@ class Directory {
   ShardAgreement& agreement() { return agreement_; }
   /// All engines have gone after a cancelled upgrade, and new ones will load the streams.
   void BeginRound();
+  void set_cluster_catalogs(std::shared_ptr<ClusterCatalogs> catalogs);
+  /// See ClusterCatalogs; empty outside a replicated cluster.
+  std::string FailoverQueueOf(const std::string& account, std::string_view subject) const;
   void set_meta(std::string meta);
   void set_disk_error(unsigned shard, int error) { of_shard_[shard].disk_error = error; }
   /// For the monitor, once in a turn. Relaxed, because nothing depends on it.
@@ -119,6 +123,7 @@ class Directory {
   OfflineStreams offline_;
   mutable std::mutex meta_mutex_;
   std::string meta_;
+  std::shared_ptr<ClusterCatalogs> cluster_catalogs_;
   std::mutex mutex_;  // for all catalogs, because reservations count for the server as well
   std::map<std::string, StreamCatalog> catalogs_;
   std::array<OfShard, kShardsMax> of_shard_;

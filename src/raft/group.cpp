@@ -303,6 +303,7 @@ void Group::Fail(std::string why) {
 void Group::Settle() {
   if (failed()) return;
   OnDurable();
+  early_election_.Continue();
   if (!is_leader() && applied_.members.voters.size() == 1 && MayCampaign()) {
     Run({CoreAction::kCampaign});
     timers_.Wake();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/core.h"
+#include "raft/early_election.h"
 #include "raft/group_inbox.h"
 #include "raft/group_outbox.h"
 #include "raft/group_timers.h"
@@ -119,6 +120,7 @@ class Group {
   bool rests() const { return timers_.rests(); }
 
  private:
+  friend class EarlyElection;
   friend class GroupInbox;
   friend class GroupOutbox;
   friend class GroupTimers;
@@ -173,6 +175,7 @@ class Group {
   GroupInbox inbox_{*this};
   GroupOutbox outbox_{*this};
   GroupTimers timers_{*this};
+  EarlyElection early_election_{*this};
   KeptEntries kept_{*this};
   std::string failure_;
   Told told_;

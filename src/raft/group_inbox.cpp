@@ -54,6 +54,9 @@ bool GroupInbox::Receive(const Message& message) {
     case MessageKind::kSnapshot:
       ReceiveAppend(message);
       break;
+    case MessageKind::kPreVote:
+      if (group_.early_election_.OnPreVote(plain)) Step(plain);
+      break;
     case MessageKind::kTimeoutNow:
       if (group_.MayCampaign()) Step(plain);
       break;

@@ -28,6 +28,7 @@ endif
 
 raft_lib = static_library('raft',
   'core.cpp',
+  'early_election.cpp',
   'frame.cpp',
   'group.cpp',
   'group_inbox.cpp',

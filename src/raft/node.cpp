@@ -174,6 +174,10 @@ void Node::OnCongested(ServerId server) {
   }
 }
 
+void Node::OnDisconnected(ServerId server) {
+  for (const auto& [id, group] : groups_) group->early_election_.OnDisconnected(server);
+}
+
 constexpr uint64_t kSlowdown = 10;
 
 bool Node::ExcusesFollower(MemberId member) const {

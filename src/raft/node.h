@@ -107,6 +107,8 @@ class Node {
   /// That server is alive, but frames to or from it wait behind a slow transfer. For the next few
   /// ticks, its silence counts a tenth.
   void OnCongested(ServerId server);
+  /// The connection to that server has closed; see EarlyElection.
+  void OnDisconnected(ServerId server);
   /// These have announced a pause. Their silence counts a tenth for a leader's quorum.
   void SetPaused(std::vector<ServerId> servers) { paused_ = std::move(servers); }
   void OnRelay(RelayBatch batch);
@@ -133,6 +135,7 @@ class Node {
   const Counters& counters() const;
 
  private:
+  friend class EarlyElection;
   friend class Group;
   friend class GroupInbox;
   friend class GroupOutbox;

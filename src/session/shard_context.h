@@ -12,6 +12,7 @@
 #include "delivery/shard_core.h"
 #include "s2/writer.h"
 #include "session/account_clients.h"
+#include "session/client/failover_hold.h"
 #include "session/server_settings.h"
 #include "session/vocabulary.h"
 
@@ -67,6 +68,7 @@ struct ShardContext : delivery::ShardCore {
   RemoteClients* remote_clients = nullptr;
   const auth::ServerIdentity* identity = nullptr;  // the server's keys
   AccountClients account_clients;
+  FailoverHold failover{*this};
   std::vector<ClientSession*> uplinks;     // the links that are up and lead to a hub
   Tracer* tracer = nullptr;                // null: nothing is traced
   std::vector<Service*> services_at_work;  // that want Work() in this turn

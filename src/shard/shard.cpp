@@ -61,6 +61,9 @@ Shard::Shard(unsigned id, Seat seat, Shared& shared)
   context_.departures = &departures_;
   context_.tracer = &tracer_;
   context_.identity = &shared.identity;
+  if (shared.streams != nullptr)
+    context_.failover.Enable(
+        std::bind_front(&jetstream::Directory::FailoverQueueOf, shared.streams.get()));
   context_.drain_inbound = [this] { DrainInbound(); };
   if (id >= shared.placement.open_shards()) shared.interconnect.AddStreamShard(id);
 }

@@ -12,7 +12,10 @@ namespace martlet::jetstream {
 
 Cluster::Cluster(EngineContext& engine, const Membership& membership)
     : engine_(engine), membership_(membership), run_(engine.random.Next()) {
-  if (team_.is_first()) meta_.emplace(*this);
+  if (team_.is_first()) {
+    meta_.emplace(*this);
+    engine_.directory.set_cluster_catalogs(state().catalogs());
+  }
   engine_.cluster = this;
   engine_.registry = &ClusterRegistry();
   // A feed of one server must not be taken for that of another, or of an earlier run.

@@ -24,6 +24,14 @@ bool LeaderWatch::is_handed_over() const {
          (current_until_ == kNotDue || replica_.now() < current_until_ + longest_ms);
 }
 
+bool LeaderWatch::AwaitsFence() {
+  if (fence_ == 0 || replica_.incoming.is_active() || strand_.host.HasPassed(fence_) ||
+      replica_.now() >= leaderless_since_ + cluster_.TickMs())
+    return false;
+  replica_.FollowAt(replica_.now() + 2);
+  return true;
+}
+
 void LeaderWatch::NoteCurrency() {
   const raft::Group& group = replica_.group();
   if (group.leader() != 0 && group.has_caught_up()) {

@@ -22,6 +22,10 @@ class LeaderWatch : private ReplicaPart {
   /// Whether a message may be so old that an earlier leader has had it as well.
   bool Predates(const Sender& sender) const { return sender.fence < fence_; }
 
+  /// Whether a new leader should not subscribe yet, because it would drop the requests that other
+  /// servers have held for it. A frozen server never answers, so this ends soon.
+  bool AwaitsFence();
+
   void OnGroupOpened();
   /// Returns whether it has another leader now.
   bool OnGroupChanged();

@@ -42,7 +42,7 @@ void Leadership::TryToBegin() {
   if (!replica_.group().is_leader() || replica_.group().applied().term != replica_.group().term() ||
       replica_.group().applied().index != replica_.group().last_index())
     return;
-  if (IsDeleted() || replica_.succession.AwaitsTransfer()) return;
+  if (IsDeleted() || replica_.succession.AwaitsTransfer() || replica_.watch.AwaitsFence()) return;
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;

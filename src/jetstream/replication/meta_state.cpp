@@ -97,16 +97,9 @@ ServerLoad MetaState::LoadOf(ServerId id) const {
   return found == loads_.end() ? ServerLoad() : found->second;
 }
 
-StreamCatalog& MetaState::CatalogOf(const std::string& account) {
-  Catalogs& all = *catalogs_;
-  const std::lock_guard lock(all.mutex);
-  return all.by_account
-      .try_emplace(account, account, all.mutex, all.totals, all.none_offline,
-                   StreamCatalog::Scope::kCluster)
-      .first->second;
-}
+StreamCatalog& MetaState::CatalogOf(const std::string& account) { return catalogs_->Of(account); }
 
-void MetaState::UseCatalogs(std::shared_ptr<Catalogs> catalogs) {
+void MetaState::UseCatalogs(std::shared_ptr<ClusterCatalogs> catalogs) {
   former_catalogs_ = std::exchange(catalogs_, std::move(catalogs));
 }
 

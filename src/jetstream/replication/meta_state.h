@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "jetstream/consumer/consumer_config.h"
+#include "jetstream/replication/cluster_catalogs.h"
 #include "jetstream/stream/offline_streams.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream_catalog.h"
@@ -242,13 +243,6 @@ class MetaState {
  public:
   /// An assignment never changes, so it may be held while a fiber waits.
   using Streams = std::map<StreamKey, std::shared_ptr<const Assignment>>;
-  /// Thread: any.
-  struct Catalogs {
-    std::mutex mutex;
-    Totals totals;
-    OfflineStreams none_offline;
-    std::map<std::string, StreamCatalog> by_account;
-  };
 
   uint64_t revision() const { return revision_; }
   const std::map<ServerId, ServerRecord>& servers() const { return servers_; }
@@ -269,9 +263,9 @@ class MetaState {
   /// The names, subjects and reservations of the whole cluster.
   StreamCatalog& CatalogOf(const std::string& account);
 
-  const std::shared_ptr<Catalogs>& catalogs() const { return catalogs_; }
+  const std::shared_ptr<ClusterCatalogs>& catalogs() const { return catalogs_; }
   /// For a copy on another shard. The original keeps them, so they may be ahead of the copy.
-  void UseCatalogs(std::shared_ptr<Catalogs> catalogs);
+  void UseCatalogs(std::shared_ptr<ClusterCatalogs> catalogs);
 
   void Apply(MetaChange change) { Apply(MetaDelta(std::move(change), *this)); }
   void Apply(const MetaDelta& delta);
@@ -291,8 +285,9 @@ class MetaState {
   std::map<ServerId, ServerLoad> loads_;
   std::set<StreamKey> stranded_;
   std::set<StreamKey> incomplete_;
-  std::shared_ptr<Catalogs> catalogs_ = std::make_shared<Catalogs>();
-  std::shared_ptr<Catalogs> former_catalogs_;  // a waiting turn may refer to them; null: no copy
+  std::shared_ptr<ClusterCatalogs> catalogs_ = std::make_shared<ClusterCatalogs>();
+  std::shared_ptr<ClusterCatalogs>
+      former_catalogs_;  // a waiting turn may refer to them; null: no copy
 };
 
 /// What answers show as `peer`. Source: reference getHash.

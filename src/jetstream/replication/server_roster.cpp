@@ -104,6 +104,7 @@ void ServerRoster::FollowReachable(const std::vector<ServerId>& servers) {
   for (const auto& [id, since] : std::exchange(reachable_, std::move(reachable))) {
     if (!cluster_.is_started() || reachable_.contains(id)) continue;
     cluster_.node().SetPaired(id, false);
+    if (!engine_.closes) cluster_.node().OnDisconnected(id);
     for (const auto& [key, replica] : cluster_.replicas().all()) replica->pulls.OnUnreachable(id);
   }
   std::erase_if(statuses_, [&](const auto& one) {

@@ -143,8 +143,7 @@ bool ForwardEarlyRead(const Account& account, const Incoming& message) {
   EngineContext& engine = account.engine();
   if (!engine.settings.shares_streams() || !subject::IsPullOrDirectGet(message.subject))
     return false;
-  const std::string_view verb = message.subject.starts_with(kDirectPrefix) ? ".GET." : ".NEXT.";
-  const std::string_view rest = message.subject.substr(message.subject.find(verb) + verb.size());
+  const std::string_view rest = subject::TargetOfRead(message.subject);
   const std::string owner = engine.directory.names().OwnerOf(
       {account.name(), std::string(rest.substr(0, rest.find('.')))});
   note::Request request = CopyOf(account, message);

@@ -154,10 +154,12 @@ bool ClientPublisher::MayGoOn() const {
 }
 
 void ClientPublisher::Deliver(const Message& message, const subject::MatchResult& match) {
-  const bool is_taken = context_.delivery->Publish(message, &client_, match);
+  const bool is_taken =
+      (!context_.failover.empty() && context_.failover.HoldBehindOthers(message, client_)) ||
+      context_.delivery->Publish(message, &client_, match);
   if (context_.mqtt != nullptr && message.header_bytes > 0) [[unlikely]]
     context_.mqtt->OnNatsPublish(message, client_);
-  if (is_taken) return;
+  if (is_taken || context_.failover.Hold(message, client_)) return;
   if (!message.reply.empty() && context_.gateway != nullptr &&
       context_.gateway->early_reads.Hold(message, client_.id()))
     return;

@@ -48,6 +48,7 @@ void RouteSession::Detach() {
   if (!std::exchange(started_, false)) return;
   // Messages that were published before the end go out, or are counted as lost on every shard.
   context().drain_inbound();
+  if (registered_) context().failover.OnRouteClosing();
   interest_.Leave();
   if (registered_) context().routes.erase(key_);
   if (!peer_hash_.empty()) context().outbox.interconnect().routes().Remove(key_);
