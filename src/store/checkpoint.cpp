@@ -183,6 +183,7 @@ std::string Checkpoint::Encode(std::string_view text) {
   std::string all = TextBytes(disk_.cipher(), path_, ++number_, text);
   const uint32_t checksum = SetChecksum(0, all);
   tail_ = {};
+  copies_agree_ = false;
   encoded_ = {
       .copy = spare(), .text_bytes = all.size(), .offset = all.size(), .checksum = checksum};
   return all;
@@ -257,7 +258,7 @@ bool Checkpoint::Save(std::string_view text, bool sync) {
 
 bool Checkpoint::SaveTwice(std::string_view text) {
   if (!Save(text, true)) return false;
-  return Save(text, true);
+  return copies_agree_ = Save(text, true);
 }
 
 bool Checkpoint::WriteBoth(std::string_view text) {

@@ -43,7 +43,7 @@ class Checkpoint {
   bool is_blank() const { return is_blank_; }
   /// Whether Load() found a valid text in each file.
   bool copies_are_whole() const { return copies_are_whole_; }
-  /// Whether Load() found the same text in both files.
+  /// Whether both files have the same text, as Load() found or SaveTwice() left them.
   bool copies_agree() const { return copies_agree_; }
   const std::string& path() const { return path_; }
   /// Without `sync`, a machine crash may lose this text, but not the previous one. The directory

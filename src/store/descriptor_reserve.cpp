@@ -40,6 +40,9 @@ base::UniqueFd DescriptorReserve::Open(const std::string& path, int flags) {
     } else if (has_freed) {
       Reclaim(fd);  // a file that does not exist must not leave the room to a connection
     }
+    // An access time would make the next sync commit the file system's journal. Only a file's
+    // owner may turn it off.
+    if (fd && (flags & O_CREAT) == 0) (void)::fcntl(fd.get(), F_SETFL, flags | O_NOATIME);
     errno = error;
     return fd;
   }

@@ -295,7 +295,10 @@ bool Replica::Close() {
   if (leads()) leadership.Resign();
   incoming.End();
   receiver.End();
-  return !store_->has_uncommitted() && store_->is_loaded() && files.Save();
+  if (store_->has_uncommitted() || !store_->is_loaded() || !files.Save()) return false;
+  // Otherwise the next start would, for one stream after the other.
+  if (store_->files() != nullptr) store_->files()->MakeCopiesAgree();
+  return true;
 }
 
 void Replica::OnAssignment(GroupId meta_group) {

@@ -124,6 +124,11 @@ bool StreamFiles::SaveOnce(const StreamRecord& record) {
   return stream_.Save(TextOf(record), true);
 }
 
+void StreamFiles::MakeCopiesAgree() {
+  if (std::string text; !copies_agree() && stream_.Load(text) && !copies_agree())
+    (void)stream_.Save(text, true);
+}
+
 void StreamFiles::RemovePlainParts() {
   for (const std::string& id : Consumers().value_or(std::vector<std::string>()))
     Consumer(id).Remove();

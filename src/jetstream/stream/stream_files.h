@@ -64,6 +64,7 @@ class StreamFiles {
   std::optional<StreamRecord> Load();
   /// Whether Load() found the same record in both copies.
   bool copies_agree() const { return stream_.copies_agree(); }
+  void MakeCopiesAgree();
   /// Why Load() could not read a file; else empty.
   const std::string& read_error() const { return stream_.read_error(); }
   /// Nothing: the disk says why.
