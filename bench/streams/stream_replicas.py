@@ -8,6 +8,7 @@ rounds, and the last column the median of their ratios. nats-server has its defa
 tools/install-interop has to run first.
 """
 import argparse
+import contextlib
 import itertools
 import os
 import pathlib
@@ -73,6 +74,37 @@ def kill_leader(servers: list[Server]) -> list[float]:
     return longest_gap(servers, lambda: servers[Client(servers).leader("S")].kill())
 
 
+def kill_under_load(servers: list[Server]) -> list[float]:
+    """1,000 publishes a second to 100 streams, without retries. Takes the slowest ack or the last failure."""
+    client, names = Client(servers), [f"K{number}" for number in range(100)]
+    for name in names:
+        client.create(name)
+    sent: list[float] = []
+    acked: dict[int, float] = {}
+    with Asker(servers[0].port) as connection:
+        def read() -> None:
+            with contextlib.suppress(TimeoutError):
+                while True:
+                    line = connection.line(2)
+                    if line.startswith(b"MSG k.") and b"error" not in connection.line():
+                        acked[int(line.split()[1][2:])] = time.monotonic()
+
+        connection.send(b"SUB k.* k\r\n")
+        reader, start = threading.Thread(target=read), time.monotonic()
+        reader.start()
+        for number in range(12_000):
+            time.sleep(max(0, start + number / 1000 - time.monotonic()))
+            if number == 2000:
+                servers[1].signal(signal.SIGKILL)
+            sent.append(time.monotonic())
+            connection.send(f"PUB {names[number % len(names)]} k.{number} 1\r\nx\r\n".encode())
+        reader.join()
+    servers[1].kill()
+    lost = [at for number, at in enumerate(sent) if number not in acked]
+    slowest = max(at - sent[number] for number, at in acked.items() if number >= 2000)
+    return [1000 * max(slowest, max(lost, default=0) - sent[2000]), len(lost)]
+
+
 def restart_in_turn(servers: list[Server]) -> list[float]:
     def restart() -> None:
         for server in servers:
@@ -133,6 +165,8 @@ MEASUREMENTS: list[tuple[dict[str, str], Callable[[list[Server]], list[float]]]]
     ({"publish, one at a time: CPU of all servers": "{:.0f} µs", "publish, one at a time: rate": "{:,.0f}/s"},
      publish("sync", 2000)),
     ({"gap after `kill -9` of the leader": "{:.2f} s"}, kill_leader),
+    ({"`kill -9` with 100 streams: until all work": "{:,.0f} ms", "the same: failed publishes": "{:,.0f}"},
+     kill_under_load),
     ({"longest gap in a rolling restart": "{:.2f} s"}, restart_in_turn),
     ({"gap in a step-down: median of 20": "{:.0f} ms", "gap in a step-down: longest": "{:.0f} ms"}, step_downs(0)),
     ({"the step-down with 500,000 recent ids: median": "{:.0f} ms",

@@ -31,9 +31,19 @@ bool Committer::has_changes() {
 }
 
 void Committer::BeginTurn() {
-  if (background_ == nullptr || !background_->has_ended() || FinishBackground()) return;
-  OpenOutbox(false);
-  context_.outbox.Collect();
+  if (background_ != nullptr && !background_->has_ended()) return;
+  if (!FinishBackground()) {
+    OpenOutbox(false);
+    context_.outbox.Collect();
+  }
+  const CommitPace& pace = context_.pace;
+  if (const uint64_t now = context_.timers.now(); now < pace.start_ms() && context_.ready.empty())
+    context_.engine.Await(pace.start_ms() - now, [&] { return pace.start_ms() == 0; });
+}
+
+void Committer::StartPace() {
+  const bool syncs = storage() != nullptr && storage()->is_journaled();
+  context_.pace.OnStart(context_.timers.now(), syncs ? context_.host.SyncMicroseconds() : 0);
 }
 
 void Committer::EndInput(bool is_awaited) {
@@ -42,7 +52,9 @@ void Committer::EndInput(bool is_awaited) {
 
 void Committer::Commit() {
   const bool earlier = FinishBackground();
+  StartPace();
   OpenOutbox(StoreTurn() && earlier);
+  context_.pace.OnAnswered(context_.timers.now());
 }
 
 void Committer::OpenOutbox(bool stored) {
@@ -65,6 +77,7 @@ bool Committer::StageBackground() {
   auto staged = std::make_unique<Background>();
   if (!storage()->StageIn(staged->commit)) return false;
   background_ = std::move(staged);
+  StartPace();
   context_.outbox.Seal(kBackgroundTicket);
   return true;
 }
@@ -95,6 +108,7 @@ bool Committer::FinishBackground() {
   if (StreamStorage* const stream = storage()) stream->ApplyBackground(durable);
   durable ? context_.engine.keeper->SealSoon() : NoteFailure();
   context_.outbox.Release(kBackgroundTicket, durable ? std::string() : Refusal());
+  context_.pace.OnAnswered(context_.timers.now());
   return durable;
 }
 

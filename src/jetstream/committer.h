@@ -66,6 +66,7 @@ class Committer final : public CommitPath {
 
   StreamStorage* storage() const;
   bool has_changes();
+  void StartPace();
   bool FitsBackground();
   bool StageBackground();
   bool FinishBackground();

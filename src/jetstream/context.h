@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "jetstream/commit_pace.h"
 #include "jetstream/deadline.h"
 #include "jetstream/engine_context.h"
 #include "jetstream/host.h"
@@ -101,6 +102,7 @@ struct Context {
   std::map<std::string, Inlet, std::less<>>* prepared_inlets = nullptr;
   /// The stream or its consumers have changed in a way that those who copy it must look at.
   bool followers_outdated = false;
+  CommitPace pace;
   /// See ConsumerCheckpoint::SaveBeforeDeliveries().
   bool holds_deliveries = false;
   /// A survey waits until the stream knows the time of its first message.

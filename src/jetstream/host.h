@@ -169,6 +169,8 @@ class Host {
   /// Whether all those messages have arrived, and their senders know the subscriptions before that
   /// call. Engine::OnFencePassed() tells of a change.
   virtual bool HasPassed(uint64_t /*fence*/) { return true; }
+  /// What a durable write has taken lately.
+  virtual uint64_t SyncMicroseconds() { return 0; }
   /// Sends a PING on each of this server's gateways that leads to a subscriber of
   /// one of the subjects. The result expires with the last PONG; see Engine::OnFencePassed().
   virtual std::weak_ptr<void> FenceGateways(AccountId /*account*/,

@@ -46,6 +46,8 @@ void Strand::DropReplica() { SetReplica(nullptr); }
   input_.Add({subscription, message.account, arrival},
              {message.subject, reply, message.headers, message.body});
   engine.strands->queued_bytes += input_.bytes() - before;
+  if (arrival.is_publish && !reply.empty() && pace.OnPublish() && in_turn_)
+    engine.awaiting.WakeAll();
   WantWork();
 }
 

@@ -355,8 +355,10 @@ void Consumer::Deliver(size_t messages_max) {
 
 void Consumer::CheckRequests(bool at_end) {
   pull_.CheckRequests(at_end);
-  // Otherwise they go into an entry with its other changes.
-  if (!pull_.requests().has_changes() || changed().linked()) return;
+  // Without acks they wait for its position, which is lazy.
+  if (!pull_.requests().has_changes() ||
+      (changed().linked() && config_.ack_policy == AckPolicy::kNone))
+    return;
   if (context_.changed_pulls.empty()) context_.changed_pulls_since = context_.timers.now();
   context_.changed_pulls.Add(changed_pulls_);
 }

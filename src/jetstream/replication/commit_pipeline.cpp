@@ -10,10 +10,13 @@ namespace martlet::jetstream {
 
 uint64_t CommitPipeline::due() const {
   if (window_.is_full()) return kNotDue;
-  const uint64_t start = entry_.is_large() && !is_blocked()
-                             ? window_.StartOfLarge()
-                             : window_.StartOf(entry_.size() + outbox_.bytes());
-  return has_batch() ? start : std::max(start, entry_.lazy_due());
+  if (entry_.is_large() && !is_blocked()) return window_.StartOfLarge();
+  const size_t bytes = entry_.size() + outbox_.bytes();
+  const uint64_t start = window_.StartOf(bytes);
+  if (!has_batch()) return std::max(start, entry_.lazy_due());
+  if (bytes >= CommitWindow::kBatchBytes || changed_at_ == kNotDue) return start;
+  if (!outbox_.empty() || !entry_.may_wait()) return std::max(start, context_.pace.start_ms());
+  return std::max(start, std::min(changed_at_ + kUnawaitedMs, entry_.lazy_due()));
 }
 
 bool CommitPipeline::is_blocked() const { return entry_.is_full() || outbox_.is_full(); }
@@ -21,6 +24,7 @@ bool CommitPipeline::is_blocked() const { return entry_.is_full() || outbox_.is_
 bool CommitPipeline::Propose(uint64_t now) {
   if (window_.is_full()) return true;
   std::string entry = entry_.Take(now);
+  changed_at_ = kNotDue;
   if (entry.empty() && outbox_.empty()) return true;
   CommitWindow::Batch batch = {.entry_bytes = entry.size(), .answer_bytes = outbox_.bytes()};
   if (!entry.empty()) {
@@ -32,6 +36,7 @@ bool CommitPipeline::Propose(uint64_t now) {
     batch.read_round = group_.BeginRead();
     if (batch.read_round == 0) return false;
   }
+  context_.pace.OnStart(now, store_.files() != nullptr ? context_.host.SyncMicroseconds() : 0);
   batch.index = last_index_;
   outbox_.Seal(window_.Add(batch, now));
   Release();
@@ -41,6 +46,7 @@ bool CommitPipeline::Propose(uint64_t now) {
 bool CommitPipeline::Release() {
   const Ticket last = window_.Advance(group_.committed(), group_.confirmed_read());
   if (last != 0) outbox_.Release(last);
+  if (last != 0 && window_.empty()) context_.pace.OnAnswered(context_.timers.now());
   return last != 0;
 }
 

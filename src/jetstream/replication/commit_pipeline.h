@@ -23,10 +23,22 @@ namespace martlet::jetstream {
 /// Bound:    see CommitWindow.
 class CommitPipeline {
  public:
+  /// So long, changes that nobody awaits, such as plain acks, wait for an entry to join. Their own
+  /// sync would delay the next request.
+  static constexpr uint64_t kUnawaitedMs = 20;
+
   CommitPipeline(Context& context, raft::Group& group, ReplicaStore& store)
-      : outbox_(context.outbox), group_(group), store_(store), entry_(context, store) {}
+      : context_(context),
+        outbox_(context.outbox),
+        group_(group),
+        store_(store),
+        entry_(context, store) {}
 
   EntryBuilder& entry() { return entry_; }
+  /// After each turn.
+  void NoteChanges(uint64_t now) {
+    changed_at_ = has_batch() ? std::min(changed_at_, now) : kNotDue;
+  }
   /// When Propose() should be called; kNotDue: after the next change, Release() or OnApplied().
   uint64_t due() const;
   /// Whether the turn must take no more input until Propose() has found room.
@@ -43,11 +55,13 @@ class CommitPipeline {
  private:
   bool has_batch() const { return entry_.has_changes() || !outbox_.empty(); }
 
+  Context& context_;
   Outbox& outbox_;
   raft::Group& group_;
   ReplicaStore& store_;
   EntryBuilder entry_;
   CommitWindow window_;
+  uint64_t changed_at_ = kNotDue;
   uint64_t last_index_ = 0;  // of its last entry
 };
 

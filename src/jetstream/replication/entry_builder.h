@@ -42,6 +42,8 @@ class EntryBuilder {
     return !entry_.empty() || !context_.urgent_consumers.empty() ||
            !context_.changed_consumers.empty();
   }
+  /// Whether its changes are no reason for an entry at once.
+  bool may_wait() const { return !has_message_ && !is_eager_ && context_.urgent_consumers.empty(); }
   /// When lazy positions or pull requests need an entry.
   uint64_t lazy_due() const {
     return context_.changed_pulls.empty() ? Due(lazy_at_) : std::min(Due(lazy_at_), pulls_due());

@@ -154,6 +154,7 @@ bool Leadership::Propose(bool at_once) {
   EntryBuilder& entry = pipeline_->entry();
   entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen() ||
                   cluster_.hands_over());
+  pipeline_->NoteChanges(replica_.now());
   if (!at_once && replica_.now() < pipeline_->due()) return true;
   if (!pipeline_->Propose(replica_.now())) return false;
   if (entry.TakeDurablesChanged()) replica_.members.OnDurablesChanged();

@@ -14,6 +14,7 @@ struct MetaView {
   bool is_current = false;
   bool leads = false;
   bool is_settled = false;
+  bool is_changing = false;  // its log has entries that are not applied
 
   bool operator==(const MetaView&) const = default;
 };

@@ -19,7 +19,8 @@ MetaView SharedMeta::view() const {
           .has_state = group.has_state(),
           .is_current = group.is_current(),
           .leads = group.leads(),
-          .is_settled = group.leads() && cluster_.meta_leader().is_settled()};
+          .is_settled = group.leads() && cluster_.meta_leader().is_settled(),
+          .is_changing = group.group().last_index() > group.group().applied().index};
 }
 
 bool SharedMeta::Confirm() {

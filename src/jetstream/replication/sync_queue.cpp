@@ -31,10 +31,23 @@ void SyncQueue::OnAssignmentChanged(const StreamKey& key) {
   if (!cluster_.Owns(key)) return;
   const auto assignment = cluster_.state().Find(key);
   if (cluster_.replicas().Find(key) != nullptr || unsynced_.contains(key) ||
-      unregistered_.contains(key) ||
-      (assignment != nullptr && assignment->On(cluster_.self()) != nullptr)) {
-    WantSync(key);
-  }
+      unregistered_.contains(key))
+    return WantSync(key);
+  if (assignment == nullptr || assignment->On(cluster_.self()) == nullptr) return;
+  if (assignment->in_memory() || engine_.host.SyncMicroseconds() < CommitPace::kSlowSyncUs)
+    return WantSync(key);
+  to_create_.insert(key);
+  if (create_timer_.armed()) return;
+  creates_by_ = engine_.timers.now() + kGatherMs;
+  engine_.timers.Arm(create_timer_, 1);
+}
+
+// On a slow disk the files of each new replica would delay the commit of the next one. Made
+// together, they share their syncs.
+void SyncQueue::OnCreateTimer() {
+  if (cluster_.shared_meta().view().is_changing && engine_.timers.now() < creates_by_)
+    return engine_.timers.Arm(create_timer_, 2);
+  for (const StreamKey& key : std::exchange(to_create_, {})) WantSync(key);
 }
 
 void SyncQueue::SyncAll() {

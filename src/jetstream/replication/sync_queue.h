@@ -36,7 +36,10 @@ class SyncQueue {
   void ReportOnce(const StreamKey& key, const std::string& line);
 
  private:
+  static constexpr uint64_t kGatherMs = 600;
+
   void Sync(Strand& strand);
+  void OnCreateTimer();
 
   Cluster& cluster_;
   EngineContext& engine_;
@@ -44,6 +47,9 @@ class SyncQueue {
   std::set<StreamKey> unsynced_;      // to be tried again
   std::set<StreamKey> unregistered_;  // some of these two
   std::map<StreamKey, std::string> reported_;
+  std::set<StreamKey> to_create_;
+  uint64_t creates_by_ = 0;
+  base::Timer create_timer_ = base::Timer::Bind<&SyncQueue::OnCreateTimer>(this);
 };
 
 }  // namespace martlet::jetstream

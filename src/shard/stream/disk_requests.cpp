@@ -74,7 +74,9 @@ int64_t DiskRequests::PerformSync(const io::FileRequest& request,
                                   absl::FunctionRef<int64_t()> calls) {
   const uint64_t began_ns = loop_.Now();
   const int64_t result = Perform(&request, calls);
-  stats_.disk_syncs.Add(loop_.Now() - began_ns);
+  const uint64_t took_ns = loop_.Now() - began_ns;
+  stats_.disk_syncs.Add(took_ns);
+  sync_us_ = std::min((3 * sync_us_ + took_ns / 1000) / 4, sync_us_ + sync_us_ / 8 + 100);
   return result;
 }
 

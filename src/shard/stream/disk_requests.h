@@ -36,6 +36,8 @@ class DiskRequests final : public store::FileIo {
   void RunCompletions() { helpers_.RunCompletions(); }
   /// Whether the disk has left a request unanswered for two seconds.
   bool is_hung();
+  /// Follows shorter syncs quickly and longer ones slowly, so that large writes count little.
+  uint64_t sync_us() const { return sync_us_; }
   /// From now on a request that takes kShutdownMs ends the process, or halts an embedded server.
   void BeginShutdown() { stopped_ms_ = timers_.now(); }
 
@@ -62,6 +64,7 @@ class DiskRequests final : public store::FileIo {
   io::HelperThreads helpers_;
   base::LinkedList requests_;  // the oldest first
   std::optional<uint64_t> stopped_ms_;
+  uint64_t sync_us_ = 0;
   bool warned_ = false;
   base::Timer timer_ = base::Timer::Bind<&DiskRequests::OnTimer>(this);
 };

@@ -158,6 +158,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
     return fences_.FenceGateways(interest_.GatewaysTo(account, subjects));
   }
   bool HasPassed(uint64_t fence) override { return fences_.routes().AllPassed(fence); }
+  uint64_t SyncMicroseconds() override { return requests_.sync_us(); }
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
