@@ -55,6 +55,8 @@ bool GroupInbox::Receive(const Message& message) {
       ReceiveAppend(message);
       break;
     case MessageKind::kPreVote:
+      // It has woken this member, which now needs heartbeats again.
+      if (!group_.is_leader()) group_.timers_.RevokeRest();
       if (group_.early_election_.OnPreVote(plain)) Step(plain);
       break;
     case MessageKind::kTimeoutNow:

@@ -91,6 +91,7 @@ class Fault {
 
   void Kill() {
     Begin("kill");
+    world_.killed_at = Now();
     node_.Stop(SIGKILL);
     StartLater();
   }
@@ -141,6 +142,11 @@ class Fault {
     const std::vector<Node*>& home = world_.deployment.home;
     Host& other = home[home[0] == &node_ ? 1 : 0]->host;
     Begin("cut link to " + other.name);
+    if (chance_.OneIn(2)) {
+      for (Socket* const socket : Connections()) {
+        if (socket->remote().host == &other) socket->Break();
+      }
+    }
     ++other.LinkTo(node_.host).cuts;
     SetMeanwhile(node_.host.LinkTo(other).cuts, 1);
     --other.LinkTo(node_.host).cuts;
@@ -159,14 +165,7 @@ class Fault {
 
   // As by a firewall or a proxy that forgets it.
   void BrokenConnection() {
-    constexpr int kDescriptorsMax = 128;
-    std::vector<Socket*> sockets;
-    for (int fd = 0; fd < kDescriptorsMax; ++fd) {
-      const Process::Descriptor* const descriptor = node_.process().Lookup(fd);
-      if (descriptor == nullptr || descriptor->file->kind() != Socket::kKind) continue;
-      auto* const socket = static_cast<Socket*>(descriptor->file.get());
-      if (socket->remote().host != nullptr) sockets.push_back(socket);
-    }
+    const std::vector<Socket*> sockets = Connections();
     if (sockets.empty()) return;
     Socket& socket = *chance_.Pick(sockets);
     Begin(absl::StrCat("reset ", socket.local().port, ">", socket.remote().host->name, ":",
@@ -196,6 +195,18 @@ class Fault {
   void Begin(const std::string& text) {
     text_ = node_.host.name + " " + text;
     Trace("FAULT", text_);
+  }
+
+  std::vector<Socket*> Connections() {
+    constexpr int kDescriptorsMax = 128;
+    std::vector<Socket*> sockets;
+    for (int fd = 0; fd < kDescriptorsMax; ++fd) {
+      const Process::Descriptor* const descriptor = node_.process().Lookup(fd);
+      if (descriptor == nullptr || descriptor->file->kind() != Socket::kKind) continue;
+      auto* const socket = static_cast<Socket*>(descriptor->file.get());
+      if (socket->remote().host != nullptr) sockets.push_back(socket);
+    }
+    return sockets;
   }
 
   void Last() {

@@ -25,8 +25,8 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seeds N        how many (default 1)
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
-  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk, dashboard
-                   or names
+  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk, dashboard,
+                   names or failover
   --operator       operator mode, which every fifth seed has anyway
   --supercluster   one JetStream in several regions, which every seventh seed has anyway
   --ignore-syncs   disks lie, which the checks must notice

@@ -99,6 +99,7 @@ struct World {
   int64_t short_lived_streams = 0;
   Time first_failure = kNever;
   Time last_failure = 0;  // of the victim
+  Time killed_at = kNever;
   Time calm_from = 0;
   Time busy_from = 0;
   Time busy_until = 0;

@@ -17,6 +17,7 @@ void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
 void RunDashboard(World& world, Chance& chance);
+void RunFailover(World& world, Chance& chance);
 void RunNames(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
 
@@ -35,6 +36,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"bulk", RunBulk},
                                                             {"mqtt", RunMqtt},
                                                             {"names", RunNames},
+                                                            {"failover", RunFailover},
                                                             {"dashboard", RunDashboard}});
 
 /// The operator then moves and scales it.

@@ -72,6 +72,46 @@ TEST(RaftGroup, ElectsWithinTwoSecondsOfACrash) {
   }
 }
 
+TEST(RaftGroup, ElectsInOneTermWhenTheLeadersConnectionsClose) {
+  for (uint64_t seed = 1; seed <= 36; ++seed) {
+    World world(3, seed);
+    Group& leader = world.FoundAndElect({1, 2, 3}, seed);
+    const uint64_t term = leader.term();
+    world.Run(seed % 2 == 0 ? 3000 : 100);  // with and without a rest
+    if (seed % 3 != 0) {                    // with different logs
+      world.cuts.emplace(1, 1 + seed % 3);
+      ASSERT_TRUE(world.Commit("one", seed));
+    }
+    world[1].Stop();
+    world.Run(World::kStepMs);
+    world[2].node->OnDisconnected(1);
+    world.Run(seed / 6 * World::kStepMs);
+    world[3].node->OnDisconnected(1);
+    ASSERT_TRUE(world.RunUntil([&] { return world.Leader(seed) != nullptr; }, 150)) << seed;
+    EXPECT_EQ(world.Leader(seed)->group(seed).term(), term + 1) << seed;
+  }
+}
+
+TEST(RaftGroup, ABrokenLinkDeposesNobody) {
+  for (const uint64_t broken_ms : {0, 300, 10'000}) {
+    World world(3);
+    const Group& leader = world.FoundAndElect({1, 2, 3});
+    const uint64_t term = leader.term();
+    for (const ServerId follower : {2, 3}) {
+      world.Run(3000);
+      world.cuts = {{1, follower}, {follower, 1}};
+      world[1].node->OnDisconnected(follower);
+      world[follower].node->OnDisconnected(1);
+      world.Run(broken_ms);
+      world.cuts.clear();
+    }
+    world.Run(3000);
+    EXPECT_TRUE(leader.is_leader());
+    EXPECT_EQ(leader.term(), term);
+    EXPECT_EQ(world[3].group().leader(), leader.self());
+  }
+}
+
 TEST(RaftGroup, TheLeaderSendsWhileItWrites) {
   World world(3);
   Group& leader = world.FoundAndElect({1, 2, 3});

@@ -564,7 +564,9 @@ TEST_F(WaitingPulls, APlannedChangeEndsNoFetch) {
 TEST_F(WaitingPulls, FindNoResponderWhileTheLeaderIsGone) {
   Begin("explicit");
   world_.Pass(200);
-  Leader().Kill(true);
+  Server& leader = Leader();
+  world_.servers[(IndexOf(leader) + 2) % 3].Kill(true);  // or the others would elect one at once
+  leader.Kill(true);
   world_.Pass(50);
   EXPECT_FALSE(Send(kFetchOfTwo));
 }

@@ -1,0 +1,69 @@
+// What a publisher without retries sees when one member fails.
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+// Until all connections of a killed server are seen to close.
+constexpr Time kClosingTime = 25 * kMillisecond;
+constexpr Time kFailoverTime = 250 * kMillisecond;
+
+struct Probe {
+  Time sent_at;
+  uint64_t sequence = 0;
+};
+
+bool FollowsKill(const World& world, Time time) {
+  return world.killed_at != kNever && time > world.killed_at + kClosingTime &&
+         time < world.killed_at + kSecond / 2;
+}
+
+void SendProbes(const World& world, NatsClient& client, uint64_t& last_sequence) {
+  std::vector<Probe> probes;
+  const std::string inbox = absl::StrCat("probed.", Now(), ".");
+  const uint64_t answers = client.Subscribe(inbox + "*", [&](const Message& ack) {
+    Probe& probe = probes.at(ToNumber(ack.subject.substr(inbox.size())));
+    if (probe.sequence != 0) Fail("a publish is stored twice", ack.subject);
+    probe.sequence = ack.Number("seq");
+    if (FollowsKill(world, probe.sent_at) && Now() > probe.sent_at + kFailoverTime)
+      Fail("a failover is slow", ack.subject);
+  });
+  for (; world.is_busy(); client.Idle(3 * kMillisecond)) {
+    client.Publish("PROBE", "", absl::StrCat(inbox, probes.size()));
+    probes.push_back({Now()});
+  }
+  client.Idle(2 * kSecond);
+  client.Unsubscribe(answers);
+  for (const Probe& probe : probes) {
+    if (probe.sequence == 0 && FollowsKill(world, probe.sent_at))
+      Fail("a publish fails in a failover",
+           absl::StrCat(probe.sent_at - world.killed_at, " ns after the kill"));
+    if (probe.sequence != 0 && probe.sequence <= std::exchange(last_sequence, probe.sequence))
+      Fail("a failover reorders publishes", absl::StrCat(probe.sequence));
+  }
+}
+
+}  // namespace
+
+void RunFailover(World& world, Chance& chance) {
+  const std::vector<Node*>& home = world.deployment.home;
+  if (world.victim == nullptr || world.failure == Failure::kSlowLinks) return;
+  NatsClient client(world, chance, "prober", "app", home[home[2] == world.victim ? 1 : 2]);
+  const auto leader_since = [&](const char* verb, const std::string& body) {
+    return JsonField(client.Retry(absl::StrCat("$JS.API.STREAM.", verb, ".PROBE"), body).body,
+                     "cluster.leader_since");
+  };
+  leader_since("CREATE", R"({"name":"PROBE","num_replicas":3})");
+  for (uint64_t last_sequence = 0; world.is_running(); client.Idle(10 * kMillisecond)) {
+    if (!world.is_busy()) continue;
+    const std::string before = world.failure == Failure::kCutLink ? leader_since("INFO", "") : "";
+    SendProbes(world, client, last_sequence);
+    if (!before.empty() && leader_since("INFO", "") != before)
+      Fail("a broken link deposes a leader", before);
+  }
+}
+
+}  // namespace martlet::simulator
