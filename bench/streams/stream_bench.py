@@ -10,9 +10,11 @@ are in TMPDIR. The load is that of `nats bench`, so tools/install-interop has to
 """
 import argparse
 import contextlib
+import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
@@ -85,7 +87,7 @@ def warm_up(run: Run) -> Run:
     return lambda server, _: run(server, 16)
 
 
-def loads(replicas: int) -> list[Load]:
+def loads(replicas: int, random_file: str) -> list[Load]:
     def publish(words: str) -> Run:
         return nats(f"js pub {words} --create --replicas {replicas} b")
 
@@ -97,6 +99,8 @@ def loads(replicas: int) -> list[Load]:
         Load("publish, 500 in flight", fill, 100_000, warm_up(fill)),
         Load("publish 1 KiB, 500 in flight", publish("async --size 1024"), 50_000, warm_up(fill)),
         Load("publish 64 KiB, 500 in flight", publish("async --size 65536"), 3000, warm_up(fill)),
+        # nats-server compresses large entries of its Raft log, and the usual payload is all zeros.
+        Load("publish 64 KiB of random bytes", publish(f"async --payload {random_file}"), 3000, warm_up(fill)),
         Load("ordered consumer", nats("js ordered --size 128"), 100_000, fill, writes=False),
         Load("fetch 500 at a time, acknowledged", nats("js fetch --size 128 --batch 500"), 60_000, fill, writes=False),
         Load("publish, one at a time", publish("sync --size 128"), 4000 // replicas, warm_up(fill)),
@@ -177,9 +181,11 @@ def main() -> None:
         commands[FLOOR] = [args.floor]
     contenders = [Contender(name, command, args.replicas) for name, command in commands.items()]
     print_header("Load", *commands)
-    for load in loads(args.replicas):
-        if re.search(args.only, load.name) and (load.stream or args.replicas == 1):
-            print_row(*row(load, contenders, args.rounds, args.scale))
+    with tempfile.NamedTemporaryFile(buffering=0) as payload:
+        payload.write(os.urandom(65536))
+        for load in loads(args.replicas, payload.name):
+            if re.search(args.only, load.name) and (load.stream or args.replicas == 1):
+                print_row(*row(load, contenders, args.rounds, args.scale))
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ SCENARIOS = {
     "js consume": ["--msgs", 5000, "--clients", 3],
     "js consume --acks none": ["--msgs", 500, "--batch", 7],
     "js fetch": ["--msgs", 5000, "--batch", 300, "--clients", 2, "--size", 16],
+    "js latency": ["--duration", "300ms", "--warmup", "50ms", "--batch", 20],
     "kv put": ["--msgs", 50, "--clients", 2],
     "kv get": ["--msgs", 200, "--clients", 2],
 }

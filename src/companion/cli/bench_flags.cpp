@@ -95,6 +95,9 @@ void PlanFlags::AddTo(CLI::App& app) {
   streams.add_option("--storage", storage_, "Where it is stored: file (default) or memory")
       ->check(CLI::IsMember({"file", "memory"}))
       ->type_name("KIND");
+  streams.add_option("--replicas", replicas_, "Number of its replicas (1)")
+      ->check(CLI::Range(1, 5))
+      ->type_name("N");
   streams.add_flag("--purge", purge_, "Remove a stream of this name first");
   streams.add_option("--acks", acks_, "Acknowledgments of consumers: explicit (default) or none")
       ->check(CLI::IsMember({"explicit", "none"}))
@@ -135,6 +138,7 @@ absl::Status PlanFlags::ApplyCounts(Plan& plan) const {
       SetCount("--subscriptions", subscriptions_, plan.subscriptions),
       SetCount("--at-once", at_once_, plan.connects_at_once),
       SetCount("--threads", threads_, plan.threads),
+      SetCount("--replicas", replicas_, plan.replicas),
       SetCount("--seed", seed_, plan.seed),
       SetCount("--msgs", messages_, plan.messages),
   });

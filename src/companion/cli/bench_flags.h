@@ -34,7 +34,7 @@ class PlanFlags {
   std::string subscriptions_, at_once_, threads_, seed_, zipf_;
   std::string duration_, warmup_, interval_, patience_, stuck_for_;
   std::string subject_, queue_, order_;
-  std::string stream_, storage_, acks_;
+  std::string stream_, storage_, replicas_, acks_;
   bool purge_ = false;
   bool pairs_ = false;
   bool poisson_ = false;

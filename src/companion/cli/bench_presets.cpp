@@ -105,6 +105,12 @@ constexpr Preset kPresets[] = {
        plan.depth = kBatch;
        plan.messages = kStored;
      }},
+    {"js latency", "From publish to delivery, on schedule (500 per second, --rate, --replicas)",
+     [](Plan& plan) {
+       plan.scenario = Scenario::kStreamLatency;
+       plan.depth = kBatch;
+       plan.rate = 500;
+     }},
     {"kv put", "Put keys of a key/value bucket, one after the other",
      [](Plan& plan) {
        plan.scenario = Scenario::kStreamPublish;

@@ -79,7 +79,7 @@ std::string BenchStream::Settings() const {
   writer.OptionalList("subjects", std::vector<std::string>{names_.filter()});
   writer.Member("retention", "limits");
   writer.Member("storage", plan_.in_memory ? "memory" : "file");
-  writer.Member("num_replicas", 1);
+  writer.Member("num_replicas", plan_.replicas);
   writer.Member("max_consumers", -1);
   writer.Member("max_msgs", -1);
   writer.Member("max_bytes", -1);

@@ -70,8 +70,8 @@ double PayloadBytes(const Result& result, uint64_t messages) {
 }  // namespace
 
 void AddLatencies(const std::vector<const Recorder*>& recorders, Result& result) {
-  const bool requests =
-      result.plan.scenario == Scenario::kRequest || IsOfStreams(result.plan.scenario);
+  const bool requests = result.plan.scenario == Scenario::kRequest ||
+                        (IsOfStreams(result.plan.scenario) && result.plan.rate == 0);
   const bool open_loop = result.plan.rate > 0;
   Latency intended{
       .id = requests ? "round_trip" : "intended",

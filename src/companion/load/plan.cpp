@@ -48,6 +48,8 @@ std::string_view ScenarioName(Scenario scenario) {
       return "fetch from a stream";
     case Scenario::kBucketGet:
       return "get keys";
+    case Scenario::kStreamLatency:
+      return "through a stream";
   }
   return "";
 }
@@ -141,6 +143,8 @@ void AddStreamRows(const Plan& plan, Rows& rows) {
                     plan.stream + (plan.in_memory ? ", in memory" : ", in files"));
   rows.emplace_back("payload", std::to_string(plan.size_bytes) + " B");
   rows.emplace_back(fetches ? "batch" : "in flight", std::to_string(plan.depth));
+  if (plan.replicas > 1) rows.emplace_back("replicas", std::to_string(plan.replicas));
+  if (plan.rate > 0) rows.emplace_back("rate", Number(plan.rate) + "/s");
   if (!plan.acknowledge) rows.emplace_back("acknowledgments", "none");
 }
 

@@ -30,6 +30,7 @@ enum class Scenario : uint8_t {
   kStreamConsume,  // receive all messages of a stream, with up to `depth` requested ahead
   kStreamFetch,    // the same in batches of `depth`, one after the other
   kBucketGet,      // get the keys of a bucket; to put them is to publish to its stream
+  kStreamLatency,  // publish at `rate`, and receive the same messages from a consumer
 };
 
 enum class Arrival : uint8_t { kFixed, kPoisson };
@@ -98,6 +99,7 @@ struct Plan {
   bool in_memory = false;              // its storage; else files
   bool replace_stream = false;         // remove one of this name first
   bool acknowledge = true;             // kStreamConsume, kStreamFetch: each message
+  int replicas = 1;
 };
 
 /// Whether it is one of the scenarios for JetStream.

@@ -49,7 +49,14 @@ absl::Status CheckMessages(const Plan& plan) {
 
 absl::Status CheckStream(const Plan& plan) {
   if (plan.publishers < 1) return Refuse("at least one client is needed");
-  if (plan.rate > 0) return Refuse("a rate is not possible with JetStream");
+  const bool is_timed = plan.scenario == Scenario::kStreamLatency;
+  if (plan.rate > 0 && !is_timed)
+    return Refuse("a rate is not possible with JetStream, except in 'js latency'");
+  if (is_timed && (plan.rate == 0 || plan.publishers > 1 || plan.bucket))
+    return Refuse("'js latency' needs a rate, one client and a stream");
+  if (is_timed && plan.size_bytes < Contents::kTimedBytes)
+    return Refuse("latency needs payloads of at least " + std::to_string(Contents::kTimedBytes) +
+                  " bytes");
   if (plan.depth < 1 || plan.depth > 1'000'000) return Refuse("the depth must be 1 to 1,000,000");
   if (plan.size_bytes < Contents::kHeadBytes) {
     return Refuse("in streams, payloads need at least " + std::to_string(Contents::kHeadBytes) +
@@ -63,7 +70,7 @@ absl::Status CheckStream(const Plan& plan) {
   if (plan.stream.empty() || plan.stream.find_first_of(" \t.*>/\\") != plan.stream.npos) {
     return Refuse("a stream cannot have the name \"" + plan.stream + "\"");
   }
-  if (plan.scenario != Scenario::kStreamPublish && plan.messages == 0) {
+  if (plan.scenario != Scenario::kStreamPublish && !is_timed && plan.messages == 0) {
     return Refuse("how many messages are to be in the stream?");
   }
   return absl::OkStatus();

@@ -40,8 +40,7 @@ StreamReader::StreamReader(WorkerContext& context, uint32_t index, StreamCheck& 
 void StreamReader::Prepare() { connection_.Subscribe(inbox_, {}, 1); }
 
 void StreamReader::Request(uint64_t count, uint64_t now) {
-  connection_.Publish("$JS.API.CONSUMER.MSG.NEXT." + names_.stream() + "." + kConsumer, inbox_, {},
-                      "{\"batch\":" + std::to_string(count) + "}");
+  connection_.Publish(PullSubject(names_), inbox_, {}, "{\"batch\":" + std::to_string(count) + "}");
   state_.sent.Add(count);
   left_ -= count;
   requested_ += count;

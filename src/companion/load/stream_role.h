@@ -118,6 +118,9 @@ class StreamReader final : public StreamRole {
   void CloseLedger() override {}
 
   static constexpr char kConsumer[] = "martlet-bench";
+  static std::string PullSubject(const StreamNames& names) {
+    return "$JS.API.CONSUMER.MSG.NEXT." + names.stream() + "." + kConsumer;
+  }
 
  protected:
   void Prepare() override;

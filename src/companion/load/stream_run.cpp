@@ -69,6 +69,10 @@ absl::StatusOr<Result> StreamRun::Run() {
 }
 
 absl::StatusOr<Result> StreamRun::Measure() {
+  if (plan_.scenario == Scenario::kStreamLatency) {
+    if (absl::Status added = stream_.AddConsumer(plan_.acknowledge); !added.ok()) return added;
+    return RunMessages(plan_, peer_, peer_, on_interval_, stop_, &book_);
+  }
   if (!publishes()) {
     if (absl::Status filled = Fill(); !filled.ok()) return filled;
     if (plan_.scenario != Scenario::kBucketGet) {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/cpus.h"
 #include "companion/load/pin.h"
+#include "companion/load/stream_latency.h"
 
 namespace martlet::load {
 namespace {
@@ -93,6 +94,8 @@ void Worker::MakeStreamRoles() {
   for (const uint32_t i : assignment_.publishers) {
     if (scenario == Scenario::kStreamPublish) {
       streamers_.push_back(std::make_unique<StreamPublisher>(context, i));
+    } else if (scenario == Scenario::kStreamLatency) {
+      streamers_.push_back(std::make_unique<StreamLatency>(context, i));
     } else if (scenario == Scenario::kBucketGet) {
       streamers_.push_back(std::make_unique<BucketReader>(context, i));
     } else {
