@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "store/sync_meter.h"
+
 namespace martlet::jetstream {
 
 /// Publishers that wait for their acks come back just after the next sync has begun. They fall into
@@ -15,7 +17,6 @@ namespace martlet::jetstream {
 /// quadruples the commits that go without one, up to kSkipsMax.
 class CommitPace {
  public:
-  static constexpr uint64_t kSlowSyncUs = 800;
   static constexpr uint32_t kSkipsMax = 255;
 
   /// For one with a reply subject. Returns whether it is the last one that was awaited.
@@ -39,7 +40,8 @@ class CommitPace {
     sync_us = std::min(sync_us, kSyncUsMax);
     // The clock may be about to tick.
     wait_ms_ = static_cast<uint32_t>(1 + (sync_us + 1200) / 2000);
-    until_ms_ = skips_ == 0 && sync_us >= kSlowSyncUs ? now_ms + 2 + 2 * sync_us / 1000 : 0;
+    until_ms_ =
+        skips_ == 0 && sync_us >= store::SyncMeter::kSlowUs ? now_ms + 2 + 2 * sync_us / 1000 : 0;
   }
   /// All commits have ended.
   void OnAnswered(uint64_t now_ms) {

@@ -171,6 +171,8 @@ class Host {
   virtual bool HasPassed(uint64_t /*fence*/) { return true; }
   /// What a durable write has taken lately.
   virtual uint64_t SyncMicroseconds() { return 0; }
+  /// See store::SyncMeter::IsBottleneck().
+  virtual bool IsSyncBound() { return false; }
   /// Sends a PING on each of this server's gateways that leads to a subscriber of
   /// one of the subjects. The result expires with the last PONG; see Engine::OnFencePassed().
   virtual std::weak_ptr<void> FenceGateways(AccountId /*account*/,

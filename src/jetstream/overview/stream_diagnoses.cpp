@@ -4,7 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "base/go_text.h"
 #include "jetstream/account.h"
+#include "jetstream/gather.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
 #include "jetstream/overview/stop_check.h"
@@ -226,6 +228,22 @@ void DiagnoseOwn(const Report& report, std::vector<metrics::Diagnosis>& out) {
   }
 }
 
+void DiagnoseSyncs(EngineContext& engine, std::vector<metrics::Diagnosis>& out) {
+  const auto of_shard = [](EngineContext& own) {
+    return own.host.IsSyncBound() ? own.host.SyncMicroseconds() : 0;
+  };
+  const uint64_t sync_us = std::ranges::max(Gather(engine, of_shard)).value_or(0);
+  if (sync_us == 0) return;
+  out.push_back(
+      {"slow_sync", Severity::kInfo,
+       "The disk takes " + base::GoDuration(std::chrono::microseconds(sync_us / 100 * 100)) +
+           " for a sync, and syncs most of the time. A publisher that waits for each ack stores at "
+           "most " +
+           std::to_string((1'000'000 + sync_us - 1) / sync_us) + " messages a second here.",
+       "Publish with several messages in flight, which share a sync, or use a disk with a lower "
+       "latency."});
+}
+
 // Adds up the streams and the stuck consumers of all servers.
 void TakeAnswers(Cluster& cluster, const Questions::Answers& answers,
                  const metrics::Selection& selection, Report& report) {
@@ -296,6 +314,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   DiagnoseOwn(report, report.diagnoses);
+  DiagnoseSyncs(asker.engine, report.diagnoses);
   if (!asker.settings.gateway_name.empty()) {
     std::shared_ptr<SharedSubjects>& shared = asker.engine.shared_subjects;
     if (shared == nullptr) shared = std::make_shared<SharedSubjects>();

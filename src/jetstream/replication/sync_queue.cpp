@@ -6,6 +6,7 @@
 #include "jetstream/replication/replica.h"
 #include "jetstream/replication/replica_sync.h"
 #include "jetstream/strands.h"
+#include "store/sync_meter.h"
 
 namespace martlet::jetstream {
 
@@ -34,7 +35,7 @@ void SyncQueue::OnAssignmentChanged(const StreamKey& key) {
       unregistered_.contains(key))
     return WantSync(key);
   if (assignment == nullptr || assignment->On(cluster_.self()) == nullptr) return;
-  if (assignment->in_memory() || engine_.host.SyncMicroseconds() < CommitPace::kSlowSyncUs)
+  if (assignment->in_memory() || engine_.host.SyncMicroseconds() < store::SyncMeter::kSlowUs)
     return WantSync(key);
   to_create_.insert(key);
   if (create_timer_.armed()) return;

@@ -76,7 +76,7 @@ int64_t DiskRequests::PerformSync(const io::FileRequest& request,
   const int64_t result = Perform(&request, calls);
   const uint64_t took_ns = loop_.Now() - began_ns;
   stats_.disk_syncs.Add(took_ns);
-  sync_us_ = std::min((3 * sync_us_ + took_ns / 1000) / 4, sync_us_ + sync_us_ / 8 + 100);
+  syncs_.Add(began_ns / 1000, (began_ns + took_ns) / 1000);
   return result;
 }
 

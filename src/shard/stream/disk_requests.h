@@ -13,6 +13,7 @@
 #include "io/helper_threads.h"
 #include "io/loop.h"
 #include "store/file_io.h"
+#include "store/sync_meter.h"
 
 namespace martlet::shard {
 
@@ -36,8 +37,8 @@ class DiskRequests final : public store::FileIo {
   void RunCompletions() { helpers_.RunCompletions(); }
   /// Whether the disk has left a request unanswered for two seconds.
   bool is_hung();
-  /// Follows shorter syncs quickly and longer ones slowly, so that large writes count little.
-  uint64_t sync_us() const { return sync_us_; }
+  uint64_t sync_us() const { return syncs_.typical_us(); }
+  bool is_bottleneck() const { return syncs_.IsBottleneck(loop_.Now() / 1000); }
   /// From now on a request that takes kShutdownMs ends the process, or halts an embedded server.
   void BeginShutdown() { stopped_ms_ = timers_.now(); }
 
@@ -64,7 +65,7 @@ class DiskRequests final : public store::FileIo {
   io::HelperThreads helpers_;
   base::LinkedList requests_;  // the oldest first
   std::optional<uint64_t> stopped_ms_;
-  uint64_t sync_us_ = 0;
+  store::SyncMeter syncs_;
   bool warned_ = false;
   base::Timer timer_ = base::Timer::Bind<&DiskRequests::OnTimer>(this);
 };

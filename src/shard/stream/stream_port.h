@@ -159,6 +159,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   }
   bool HasPassed(uint64_t fence) override { return fences_.routes().AllPassed(fence); }
   uint64_t SyncMicroseconds() override { return requests_.sync_us(); }
+  bool IsSyncBound() override { return requests_.is_bottleneck(); }
   bool IsDiskHung() override { return requests_.is_hung(); }
   void WantWork() override { Service::WantWork(); }
   void WakeShard(unsigned shard) override;
