@@ -111,7 +111,8 @@ void SharedLog::NoteCheckpoint() {
 bool SharedLog::IsDrainDue() const {
   if (drain_at_ != kNever) return ticks_ >= drain_at_ || quiet_ticks_ >= kDrainTicks;
   if (quiet_ticks_ != kDrainTicks) return false;
-  return Bytes() > tuning_.idle_log_bytes || segments_.size() > 2;
+  return std::max(Bytes() + spare_.bytes, file_bytes_) > tuning_.idle_log_bytes ||
+         segments_.size() > 2;
 }
 
 void SharedLog::Tick() {
@@ -253,6 +254,17 @@ bool SharedLog::WriteBatch(const std::vector<LogRecord>& records) {
   return true;
 }
 
+// Its old batches do not count, because a checksum covers the number of its segment. Only a full
+// segment is followed by one: a drain, a failure and a compaction need an empty file.
+std::unique_ptr<store::File> SharedLog::ReuseSpare(uint64_t number) {
+  const uint64_t spare = std::exchange(spare_, {}).number;
+  if (spare == 0) return nullptr;
+  if (!wants_segment_ && spare >= drain_below_ && disk_.Rename(PathOf(spare), PathOf(number)))
+    return disk_.OpenToOverwrite(PathOf(number));
+  leftovers_.insert(spare);
+  return nullptr;
+}
+
 bool SharedLog::BeginSegment() {
   // A disk that keeps failing gets no new file for each try.
   if (file_ != nullptr && segments_.back().bytes == 0) {
@@ -260,12 +272,17 @@ bool SharedLog::BeginSegment() {
     return true;
   }
   const uint64_t number = next_segment_;
-  auto file = disk_.Open(PathOf(number), store::Disk::Mode::kJournal);
+  const uint64_t spare_bytes = spare_.bytes;
+  auto file = ReuseSpare(number);
+  const bool is_reused = file != nullptr;
+  if (!is_reused) file = disk_.Open(PathOf(number), store::Disk::Mode::kJournal);
   if (file == nullptr || !disk_.SyncDirectory(directory_)) return false;
   if (disk_.FreeBytes() < tuning_.log_bytes) drain_below_ = number;
+  // A drain that has begun meanwhile must take the old bytes too.
+  if (is_reused && wants_segment_) DrainSoon();
   leftovers_.erase(number);
   file_ = std::move(file);
-  file_bytes_ = 0;
+  file_bytes_ = is_reused ? spare_bytes : 0;
   segments_.push_back({next_segment_++, next_batch_, 0});
   // A small log can fill several times before the next tick.
   review_due_ |= Bytes() + tuning_.segment_bytes > tuning_.log_bytes;
@@ -333,8 +350,19 @@ void SharedLog::Review() {
   }
 }
 
+// Overwriting needs no zeros ahead, and no commit of the file system's journal.
+void SharedLog::KeepSpare(const Segment& segment, std::vector<uint64_t>& freed) {
+  if (spare_.number != 0 || segment.number < drain_below_ || drain_at_ != kNever ||
+      !writes_payloads_ || segment.bytes < tuning_.segment_bytes ||
+      segment.bytes > 2 * tuning_.segment_bytes || !payloads_.Remove(segment.number))
+    return;
+  spare_ = segment;
+  std::erase(freed, segment.number);
+}
+
 bool SharedLog::FreeSegments() {
   std::vector<uint64_t> freed;
+  const Segment oldest = segments_.empty() ? Segment() : segments_.front();
   for (; !segments_.empty() && segments_.front().number < free_below_; segments_.pop_front()) {
     freed.push_back(segments_.front().number);
     state_changed_ = true;
@@ -343,6 +371,7 @@ bool SharedLog::FreeSegments() {
     leftovers_.insert(freed.begin(), freed.end());
     return false;
   }
+  if (!freed.empty()) KeepSpare(oldest, freed);
   // A damaged log stays for an operator until its members are gone.
   const auto is_lost = [](const auto& it) { return it.second->lost; };
   if (std::exchange(state_saved_, false) && !leftovers_.empty() && !members_unknown_ &&

@@ -104,12 +104,14 @@ class SharedLog {
   bool WritePayloads(const std::vector<MemberPtr>& members, std::vector<LogRecord>& records);
   bool WriteBatch(const std::vector<LogRecord>& records);
   bool BeginSegment();
+  std::unique_ptr<store::File> ReuseSpare(uint64_t number);
   bool SaveState();
   uint64_t Bytes() const;
   bool IsDrainDue() const;
   void Review();
   uint64_t PressedBelow() const;
   bool FreeSegments();
+  void KeepSpare(const Segment& segment, std::vector<uint64_t>& freed);
 
   store::Disk& disk_;
   const Tuning& tuning_;
@@ -121,7 +123,8 @@ class SharedLog {
   std::vector<MemberPtr> queue_;
   std::vector<GroupId> news_;
   std::deque<Segment> segments_;
-  std::set<uint64_t> leftovers_;       // files that are no part of the log
+  Segment spare_;                 // a freed one, whose file the next will overwrite; number 0: none
+  std::set<uint64_t> leftovers_;  // files that are no part of the log
   std::unique_ptr<store::File> file_;  // of the last segment; null: the next batch begins one
   uint64_t file_bytes_ = 0;            // with the zeros ahead
   uint64_t next_segment_ = 1;

@@ -83,6 +83,7 @@ bool SharedLog::Compact() {
 bool SharedLog::Destroy() {
   members_unknown_ = false;
   if (!SaveState()) return false;
+  if (spare_.number != 0) leftovers_.insert(spare_.number);
   for (const Segment& segment : segments_) leftovers_.insert(segment.number);
   for (const uint64_t segment : leftovers_) {
     if (!payloads_.Remove(segment) || !disk_.Discard(PathOf(segment))) return false;

@@ -52,6 +52,10 @@ class Disk {
 
   /// With kNew and kJournal the file is empty, whatever there was before.
   virtual std::unique_ptr<File> Open(const std::string& path, Mode mode) = 0;
+  /// As with kJournal, but the file exists and keeps its content.
+  virtual std::unique_ptr<File> OpenToOverwrite(const std::string& path) {
+    return Open(path, Mode::kExisting);
+  }
   /// True only if it is certain that there is no such file or directory.
   virtual bool IsMissing(const std::string& path) = 0;
   /// For each file a number that changes when the file is written or replaced. 0: it is unknown.

@@ -402,6 +402,12 @@ std::unique_ptr<File> FileDisk::Open(const std::string& path, Mode mode) {
   return file;
 }
 
+std::unique_ptr<File> FileDisk::OpenToOverwrite(const std::string& path) {
+  auto file = std::make_unique<OpenFile>(*this, path, O_RDWR);
+  if (!MayWrite("open", path) || !file->Open(serves_)) return nullptr;
+  return file;
+}
+
 // Deleting messages takes space before it frees any. This file goes when others fill the disk.
 // Returns whether the file is whole: a crash or a full disk may have left it short.
 bool FileDisk::KeepReserve(const char* name) {

@@ -53,6 +53,7 @@ class FileDisk final : public Disk {
   std::unique_ptr<FileDisk> Share(unsigned shares, FileIo& io) const;
 
   std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
+  std::unique_ptr<File> OpenToOverwrite(const std::string& path) override;
   bool IsMissing(const std::string& path) override;
   std::vector<uint64_t> Versions(const std::vector<std::string>& paths) override;
   bool MakeDirectory(const std::string& path) override;

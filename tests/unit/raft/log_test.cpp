@@ -201,6 +201,34 @@ TEST(RaftLog, VotesAndUnappliedEntriesMoveForward) {
   EXPECT_EQ(world.violation, "");
 }
 
+TEST(RaftLog, OverwritesAFreedSegmentButNotAcrossADrain) {
+  const auto fill_until_reuse = [](World& world) {
+    world.FoundAndElect({1});
+    bool is_reused = false;
+    auto& on_durable = world[1].disk.on_durable;
+    const auto before = on_durable;
+    on_durable = [&](const std::string& path, uint64_t offset) {
+      is_reused |= offset == 0 && Contents(world[1], path).size() >= kSmallLog.segment_bytes;
+      before(path, offset);
+    };
+    for (int i = 0; i < 200 && !is_reused; ++i) world.Commit("to be erased");
+    on_durable = before;
+    return is_reused;
+  };
+  World restarted(1, 1, kSmallLog);
+  ASSERT_TRUE(fill_until_reuse(restarted));
+  ExpectAllAfterRestart(restarted);
+
+  World drained(1, 1, kSmallLog);
+  ASSERT_TRUE(fill_until_reuse(drained));
+  CommitSome(drained, 4);
+  drained[1].node->DrainLogSoon();
+  drained.Run(12'000);
+  const auto names = drained[1].disk.ReadDirectory("raft").value();
+  for (const std::string& name : names)
+    EXPECT_EQ(Contents(drained[1], "raft/" + name).find("erased"), std::string::npos) << name;
+}
+
 TEST(RaftLog, AnIdleServerKeepsNoLargeFiles) {
   World world(1);
   world.FoundAndElect({1});
