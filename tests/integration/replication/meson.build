@@ -3,8 +3,8 @@ if is_variable('martlet_server') and has_replication
   faults = is_variable('file_faults') ? [file_faults] : []
   faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
   foreach backend : cluster_backends
-    foreach name : ['cluster_reports', 'kubernetes', 'leader_transfer', 'placement', 'raft_connections', 'recovery',
-                    'replicated_consumers', 'replicated_streams', 'store_identity', 'stream_shards',
+    foreach name : ['cluster_reports', 'failover', 'kubernetes', 'leader_transfer', 'placement', 'raft_connections',
+                    'recovery', 'replicated_consumers', 'replicated_streams', 'store_identity', 'stream_shards',
                     'system_requests', 'with_other_features', 'work_queues']
       parts = name in ['recovery', 'with_other_features'] ? {'-1': '1/2', '-2': '2/2'} : {'': '1/1'}
       if name in ['leader_transfer', 'store_identity']
