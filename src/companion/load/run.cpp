@@ -52,8 +52,8 @@ absl::Status CheckStream(const Plan& plan) {
   const bool is_timed = plan.scenario == Scenario::kStreamLatency;
   if (plan.rate > 0 && !is_timed)
     return Refuse("a rate is not possible with JetStream, except in 'js latency'");
-  if (is_timed && (plan.rate == 0 || plan.publishers > 1 || plan.bucket))
-    return Refuse("'js latency' needs a rate, one client and a stream");
+  if (is_timed && (plan.rate == 0 || plan.publishers > 1))
+    return Refuse("'js latency' needs a --rate above 0, and --clients 1");
   if (is_timed && plan.size_bytes < Contents::kTimedBytes)
     return Refuse("latency needs payloads of at least " + std::to_string(Contents::kTimedBytes) +
                   " bytes");

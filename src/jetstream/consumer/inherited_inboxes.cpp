@@ -1,7 +1,7 @@
 #include "jetstream/consumer/inherited_inboxes.h"
 
+#include <algorithm>
 #include <set>
-#include <utility>
 
 #include "jetstream/stream/stream.h"
 
@@ -39,11 +39,13 @@ void InheritedInboxes::Remove(std::string_view inbox) {
 }
 
 void InheritedInboxes::CheckSoon() {
-  constexpr uint64_t kCheckMs = 100;
+  constexpr uint64_t kCheckMs = 25;
   if (!timer_.armed()) consumer_.context().timers.Arm(timer_, kCheckMs);
 }
 
 void InheritedInboxes::Check() {
+  constexpr uint64_t kIdleMs = 100;
+  const uint64_t now = consumer_.context().timers.now();
   std::set<std::string_view> waiting;
   requests_.ForEach([&](const PullRequest& request) {
     waiting.insert(request.reply);
@@ -53,7 +55,8 @@ void InheritedInboxes::Check() {
     auto& [key, state] = *at;
     if (waiting.contains(key)) {
       ++at;
-    } else if (!std::exchange(state.was_idle, true)) {
+    } else if (state.idle_since = std::min(state.idle_since, now);
+               now < state.idle_since + kIdleMs) {
       CheckSoon();
       ++at;
     } else {

@@ -33,7 +33,7 @@ class InheritedInboxes {
  private:
   struct Inbox {
     PullRequest last;
-    bool was_idle = false;  // at the last check
+    uint64_t idle_since = UINT64_MAX;  // on the clock of the timers
   };
 
   bool IsWanted(std::string_view inbox, Audience audience) const;

@@ -22,7 +22,7 @@ def test_each_publish_is_answered_and_stored_once_in_order(new_cluster):
     waiting = [client.send("S.a", number) for number in range(50)]
     client.flush()
     other.signal(signal.SIGCONT)
-    answers = [client.answer(queue, PATIENCE_SECONDS) for queue in waiting]
+    answers = [client.take(queue, PATIENCE_SECONDS) for queue in waiting]
     # The simulator checks that none is refused, since that depends on time.
     stored = [answer.json()["seq"] for answer in answers if not answer.status]
     assert stored == list(range(1, client.count("S") + 1))
@@ -32,7 +32,7 @@ def test_without_a_majority_a_publish_is_refused_and_never_stored(new_cluster):
     cluster = new_cluster()
     own, other = lose_leader(cluster)
     client = cluster.client(own)
-    answer = client.answer(client.send("S.a"), PATIENCE_SECONDS)
+    answer = client.take(client.send("S.a"), PATIENCE_SECONDS)
     other.signal(signal.SIGCONT)
     assert answer.status.startswith("503")
     assert client.put("S.a") and client.count("S") == 1
