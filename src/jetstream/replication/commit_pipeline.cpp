@@ -12,7 +12,7 @@ uint64_t CommitPipeline::due() const {
   if (window_.is_full()) return kNotDue;
   if (entry_.is_large() && !is_blocked()) return window_.StartOfLarge();
   const size_t bytes = entry_.size() + outbox_.bytes();
-  const uint64_t start = window_.StartOf(bytes);
+  const uint64_t start = window_.StartOf(bytes, sync_us_ >= store::SyncMeter::kSlowUs);
   if (!has_batch()) return std::max(start, entry_.lazy_due());
   if (bytes >= CommitWindow::kBatchBytes || changed_at_ == kNotDue) return start;
   if (!outbox_.empty() || !entry_.may_wait()) return std::max(start, context_.pace.start_ms());
@@ -36,7 +36,8 @@ bool CommitPipeline::Propose(uint64_t now) {
     batch.read_round = group_.BeginRead();
     if (batch.read_round == 0) return false;
   }
-  context_.pace.OnStart(now, store_.files() != nullptr ? context_.host.SyncMicroseconds() : 0);
+  sync_us_ = store_.files() != nullptr ? context_.host.SyncMicroseconds() : 0;
+  context_.pace.OnStart(now, sync_us_);
   batch.index = last_index_;
   outbox_.Seal(window_.Add(batch, now));
   Release();

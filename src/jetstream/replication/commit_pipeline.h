@@ -61,6 +61,7 @@ class CommitPipeline {
   ReplicaStore& store_;
   EntryBuilder entry_;
   CommitWindow window_;
+  uint64_t sync_us_ = 0;
   uint64_t changed_at_ = kNotDue;
   uint64_t last_index_ = 0;  // of its last entry
 };

@@ -43,9 +43,10 @@ class CommitWindow {
     return waiting_.size() >= kBatchesMax || bytes_ >= kBytesMax ||
            unapplied_bytes_ >= kUnappliedBytesMax;
   }
-  /// The time from which a batch of that size should start, unless it is_full().
-  uint64_t StartOf(size_t bytes) const {
-    return empty() || bytes >= kBatchBytes ? 0 : last_start_ + kGatherMs;
+  /// The time from which a batch of that size should start, unless it is_full(). While a slow disk
+  /// writes, the members' logs gather anyway, and a late entry would miss their next sync.
+  uint64_t StartOf(size_t bytes, bool is_disk_slow = false) const {
+    return empty() || bytes >= kBatchBytes ? 0 : last_start_ + (is_disk_slow ? 1 : kGatherMs);
   }
   /// The same for one that has room for more large messages.
   uint64_t StartOfLarge() const { return empty() ? 0 : last_start_ + kGatherLargeMs; }
