@@ -354,6 +354,7 @@ CASES = {
         "mode": (None, '"0660"', "UnixSocketMode"),
     },
     "jetstream": {
+        "scope": (None, "supercluster", "JetStreamScope"),
         "enabled": (None, False, "JetStream"),
         "strict": (None, False, "JetStreamStrict"),
         "store_dir": (None, '"{dir}/b"', "storage directory"),
