@@ -214,6 +214,9 @@ def pytest_runtest_makereport(item, call):
         return
     error = call.excinfo.value
     known = [mark.args[0] for mark in item.iter_markers("known_failure") if re.search(mark.kwargs["match"], str(error))]
+    # The summary, which may be all that is kept of a CI run, has only the first line.
+    if crash := getattr(report.longrepr, "reprcrash", None):
+        crash.message = " ".join(crash.message.split())[:400]
     if isinstance(error, server_process.WrongDelivery):
         wrong_deliveries.append(f"{item.name}: {error}")
     elif known:
