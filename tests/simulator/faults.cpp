@@ -32,7 +32,14 @@ class Fault {
     Time& latency = node_.process().latency_max;
     const Time usual = latency;
     if (chance_.OneIn(2)) latency = chance_.Spread(kMillisecond, 10 * kMillisecond);  // a busy host
+    Time& sync_time = node_.host.disk.sync_time;
+    const Time usual_sync = sync_time;
+    if (chance_.OneIn(3)) {
+      sync_time = chance_.Spread(2 * kMillisecond, 10 * kMillisecond);
+      Sleep(20 * sync_time);  // so that commits are paced
+    }
     const std::string result = node_.Upgrade();
+    sync_time = usual_sync;
     latency = usual;
     if (world_.faults == Faults::kPlanned) AwaitHealth(world_);
     if (!absl::StrContains(result, "Upgraded") && world_.IsCalmSince(0))

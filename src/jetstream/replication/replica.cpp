@@ -83,6 +83,8 @@ void Replica::Poke() {
   strand_.WantWork();
 }
 
+void Replica::OnTimer() { strand_.WantWork(); }
+
 void Replica::OnGroupChanged() {
   // Followers apply many entries in one turn: nobody waits for them.
   constexpr uint64_t kApplyMs = 20;
@@ -105,7 +107,7 @@ void Replica::OnGroupChanged() {
   if (leads() || !group_->has_next() || (timer_.armed() && timer_at_ <= now() + kApplyMs)) return;
   timer_at_ = now() + kApplyMs;
   FollowAt(timer_at_);
-  strand_.timers.Arm(timer_, kApplyMs);
+  strand_.engine.timers.Arm(timer_, kApplyMs);
 }
 
 bool Replica::awaits_rescued_meta() const {
@@ -281,7 +283,7 @@ void Replica::EndTurn() {
       {of_role, is_malformed_ ? kNotDue : files.due(), sender.due(), ForgetOldIds(), pulls.Work()});
   if (due == kNotDue || (timer_.armed() && timer_at_ <= due)) return;
   timer_at_ = due;
-  strand_.timers.Arm(timer_, due - std::min(due, now()));
+  strand_.engine.timers.Arm(timer_, due - std::min(due, now()));
 }
 
 bool Replica::has_work() { return poked_ || (leads() && now() >= leadership.pipeline().due()); }

@@ -124,7 +124,7 @@ class Replica final : public CommitPath {
 
  private:
   // Each turn looks at what is due.
-  void OnTimer() { timer_at_ = kNotDue; }
+  void OnTimer();
   void OpenGroup(std::optional<std::string_view> exported = {});
   void OnGroupChanged();
   void Follow();
@@ -139,7 +139,8 @@ class Replica final : public CommitPath {
   std::unique_ptr<ReplicaStore> store_;
   raft::Group* group_ = nullptr;
   base::FiberQueue waiting_;
-  Timer timer_ = Timer::Bind<&Replica::OnTimer>(this);
+  // Not one of the strand's, which stand still while an upgrade waits for the last commits.
+  base::Timer timer_ = base::Timer::Bind<&Replica::OnTimer>(this);
   uint64_t timer_at_ = kNotDue;
   uint64_t follow_at_ = kNotDue;
   uint64_t scans_not_before_ = 0;

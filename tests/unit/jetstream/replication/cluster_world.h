@@ -90,6 +90,7 @@ class ClusterWorld {
       const uint64_t now = server_.world_.now_;
       return now < server_.hung_until_ && now > server_.waits_since_ + 2000;
     }
+    uint64_t SyncMicroseconds() override { return server_.reported_sync_us; }
     uint64_t FenceRoutes() override { return server_.Fence(); }
     bool HasPassed(uint64_t fence) override { return fence <= server_.passed_fences_; }
     void OnFounded() override { server_.founds_ = false; }
@@ -128,6 +129,7 @@ class ClusterWorld {
     Settings settings;
     base::MemoryGuard memory;
     ServerId id = 0;
+    uint64_t reported_sync_us = 0;
     unsigned shard_count = 1;           // from the next start on
     bool joins = true;                  // false: it starts as a single server
     uint64_t lacks_interest_until = 0;  // it has not heard of the clients' inboxes

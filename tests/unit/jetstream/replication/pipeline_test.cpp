@@ -108,6 +108,19 @@ TEST_P(PipelineOnStorage, WritesAndReadsTakeOneRoundTripAndKeepTheirOrder) {
   }
 }
 
+TEST_F(Pipeline, APacedCommitStartsWhileAnUpgradeHoldsTheTimers) {
+  Create(R"("num_replicas":1)");
+  Server& leader = Leader();
+  leader.reported_sync_us = 5000;
+  leader.engine().handover().Hold();
+  for (size_t round = 1; round <= 20; ++round) {
+    const size_t publishers = round % 2 == 0 ? 1 : 3;  // so two are awaited in vain
+    took_.clear();
+    for (size_t i = 0; i < publishers; ++i) Time(leader, "s.a", "x");
+    ASSERT_LT(Longest(publishers), 100) << round;
+  }
+}
+
 TEST_F(Pipeline, NoSingleSlowDiskDelaysAnAck) {
   Create();
   Server& leader = Leader();
