@@ -19,6 +19,8 @@ endforeach
 
 floor_relay = executable('floor-relay', 'floor_relay.cpp')
 stream_floor = executable('stream-floor', 'stream_floor.cpp', dependencies: threads_dep)
+executable('slow-device', 'streams/slow_device.cpp', build_by_default: false,
+  dependencies: dependency('fuse3', required: false, disabler: true, include_type: 'system'))
 executable('mqtt-load', 'mqtt/mqtt_load.cpp', build_by_default: false)
 executable('work-queue-load', 'streams/work_queue_load.cpp',
   dependencies: [precompiled_dep, client_dep], build_by_default: false)
