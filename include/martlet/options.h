@@ -216,6 +216,7 @@ struct JetStreamOptions {
   StoreCipher cipher = StoreCipher::kChaCha;  // cipher
   // With gateways.
   JetStreamScope scope = JetStreamScope::kDefault;  // scope
+  bool parallel_writes = false;  // parallel_writes: a member keeps several synced writes in flight
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 

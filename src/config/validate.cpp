@@ -44,6 +44,8 @@ std::string CheckDomain(const std::string& domain) {
 std::string CheckJetStream(const Options& options) {
   if (std::string wrong = CheckDomain(options.jetstream.domain); !wrong.empty()) return wrong;
   if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
+  if (options.jetstream.enabled && options.jetstream.parallel_writes && options.cluster.port == 0)
+    return "jetstream parallel_writes requires a cluster: remove it on a single server";
   // The reference starts, and writes plain text where somebody wants encryption.
   if (options.jetstream.enabled && options.jetstream.key.empty() &&
       !options.jetstream.previous_key.empty()) {

@@ -45,7 +45,8 @@ struct Statistics {
 /// Says which shard has a stream, keeps the names, subjects and totals of all streams, and carries
 /// the calls that one shard makes to another. No shard touches a stream of another one.
 ///
-/// Thread: any. Its locks are never held while waiting, and a published message takes none.
+/// Thread: any. Its locks are never held while waiting, and a published message takes none
+///         except during a failover: see session::FailoverHold.
 class Directory {
  public:
   static constexpr unsigned kShardsMax = 16;

@@ -13,6 +13,8 @@ constexpr size_t kBatchHeadBytes = 25;
 constexpr uint64_t kStateVersion = 1;
 
 enum BatchForm : uint8_t { kPlainBatch, kSealedBatch };
+// The byte of the form has the overlap in bits that earlier releases refuse.
+constexpr uint64_t kOverlapUnit = 256 / kBatchesInFlightMax;
 
 std::string ContextOf(const BatchPlace& place) {
   std::string context = "raft";
@@ -45,7 +47,7 @@ bool ParseLogRecords(std::string_view text, std::vector<LogRecord>& records) {
 }  // namespace
 
 void EncodeBatch(uint64_t number, const std::vector<LogRecord>& records, const BatchPlace& place,
-                 store::Cipher* cipher, std::string& out) {
+                 store::Cipher* cipher, std::string& out, uint64_t overlap) {
   uint64_t weight = 2 * store::kPageBytes;
   for (const LogRecord& record : records) {
     for (const EntryPtr& entry : record.entries) weight += WeightOf(*entry);
@@ -61,7 +63,7 @@ void EncodeBatch(uint64_t number, const std::vector<LogRecord>& records, const B
   PutFixed(kBatchMagic, 4, out.data());
   PutFixed(number, 8, &out[8]);
   PutFixed(out.size() - kBatchHeadBytes, 8, &out[16]);
-  PutFixed(cipher == nullptr ? kPlainBatch : kSealedBatch, 1, &out[24]);
+  PutFixed(overlap * kOverlapUnit + (cipher == nullptr ? kPlainBatch : kSealedBatch), 1, &out[24]);
   PutFixed(ChecksumAt(place, out), 4, &out[4]);
   out.resize(store::WholePages(out.size()));
 }
@@ -74,7 +76,9 @@ std::optional<LogBatch> DecodeBatch(std::string_view file, const BatchPlace& pla
   const uint64_t checksum = reader.Fixed(4);
   LogBatch batch{reader.Fixed(8)};
   const uint64_t body_bytes = reader.Fixed(8);
-  const uint64_t form = reader.Fixed(1);
+  const uint64_t flags = reader.Fixed(1);
+  const uint64_t form = flags % kOverlapUnit;
+  batch.overlap = flags / kOverlapUnit;
   const std::string_view body = reader.Bytes(body_bytes);
   if (!reader.ok() ||
       checksum != ChecksumAt(place, file.substr(place.offset, kBatchHeadBytes + body_bytes))) {

@@ -1,6 +1,7 @@
 // The files of the shared log, as bytes. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -36,8 +37,14 @@ struct BatchPlace {
   uint64_t offset = 0;
 };
 
+inline constexpr uint64_t kBatchesInFlightMax = 4;
+
 struct LogBatch {
+  /// All batches before this number were durable when it was written.
+  uint64_t durable_below() const { return number - std::min(number, overlap); }
+
   uint64_t number = 0;
+  uint64_t overlap = 0;   // how many batches before it were in flight
   uint64_t bytes = 0;     // in the file: whole pages
   bool readable = false;  // false: it is whole, but has another key or a later format
   std::vector<LogRecord> records;
@@ -45,7 +52,7 @@ struct LogBatch {
 
 /// Replaces `out` with whole pages. `cipher` may be null.
 void EncodeBatch(uint64_t number, const std::vector<LogRecord>& records, const BatchPlace& place,
-                 store::Cipher* cipher, std::string& out);
+                 store::Cipher* cipher, std::string& out, uint64_t overlap = 0);
 /// Accepts any file. Nothing: no whole batch begins at that place.
 std::optional<LogBatch> DecodeBatch(std::string_view file, const BatchPlace& place,
                                     store::Cipher* cipher);

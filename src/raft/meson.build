@@ -46,6 +46,7 @@ raft_lib = static_library('raft',
   'shared_log.cpp',
   'shared_log_load.cpp',
   'shared_log_moves.cpp',
+  'shared_log_write.cpp',
   cpp_args: has_replication ? [] : ['-DMARTLET_WITHOUT_REPLICATION'],
   override_options: warm_options + ['unity_size=20'],
   dependencies: [precompiled_dep, store_dep, raft_core_dep])

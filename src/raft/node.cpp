@@ -74,8 +74,8 @@ void Node::DrainLogSoon() {
 
 // If it fails, MergeLogs() does the work from the files.
 void Node::CompactLog() {
-  CHECK(!writing_);
-  if (log_ != nullptr && (relay_.shards() > 1 || log_->has_payload_files())) (void)log_->Compact();
+  CHECK(!is_writing());
+  if (log_ != nullptr && (relay_.shards() > 1 || log_->needs_compaction())) (void)log_->Compact();
 }
 
 Group* Node::FindGroup(GroupId id) {
@@ -285,7 +285,7 @@ void Node::AskForFlush() {
 void Node::Tick() {
   ++now_;
   if (log_ != nullptr) {
-    unanswered_ticks_ = writing_ || has_writes() ? unanswered_ticks_ + 1 : 0;
+    unanswered_ticks_ = is_writing() || has_writes() ? unanswered_ticks_ + 1 : 0;
     if (unanswered_ticks_ >= kDiskTimeoutTicks && disk_failure_.empty()) {
       SetDiskFailure("the disk has not answered for two seconds");
     }
@@ -319,7 +319,7 @@ void Node::Flush() {
   asked_for_flush_ = false;
   SendFrames();
   if (!changed_.empty()) AskForFlush();
-  if (!writing_ && has_writes() && !std::exchange(asked_for_write_, true)) {
+  if (!is_writing() && has_writes() && !std::exchange(asked_for_write_, true)) {
     surroundings_.WantWrite();
   }
 }
@@ -361,13 +361,18 @@ void Node::LimitKeptEntries() {
 
 bool Node::has_writes() const { return log_ != nullptr && now_ >= retry_at_ && log_->has_writes(); }
 
+bool Node::is_writing() const { return log_ != nullptr && log_->is_writing(); }
+bool Node::MayOverlap() const { return log_ != nullptr && log_->MayOverlap(); }
+
+void Node::AllowOverlap(bool allowed) {
+  if (log_ != nullptr) log_->AllowOverlap(allowed);
+}
+
 void Node::Write() {
-  CHECK(!writing_);
+  CHECK(!is_writing() || MayOverlap());
   asked_for_write_ = false;
   if (log_ == nullptr || !log_->has_writes()) return;
-  writing_ = true;
   const bool written = log_->Write();
-  writing_ = false;
   ++counters_.writes;
   unanswered_ticks_ = 0;
   retry_at_ = written ? 0 : now_ + kDiskRetryTicks;

@@ -126,9 +126,14 @@ class Node {
   void Tick();
   /// Handles what the groups have ready, sends the frames and calls `on_change`.
   void Flush();
-  /// One durable write of all that waits. On one fiber at a time. After a failure the node asks
+  /// One durable write of all that waits. After a failure the node asks
   /// again a second later.
+  /// REQUIRES: none is under way, or MayOverlap().
   void Write();
+  /// See SharedLog. The node does not ask for a write that overlaps.
+  void AllowOverlap(bool allowed);
+  bool MayOverlap() const;
+  bool is_writing() const;
   bool has_writes() const;
   /// Why the log takes no writes, also after two seconds without an answer; empty: it does.
   const std::string& disk_failure() const;
@@ -184,7 +189,6 @@ class Node {
   uint64_t kept_bytes_ = 0;
   uint64_t unanswered_ticks_ = 0;  // of the disk
   uint64_t retry_at_ = 0;
-  bool writing_ = false;
   bool asked_for_flush_ = false;
   bool asked_for_write_ = false;
 };

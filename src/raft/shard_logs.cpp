@@ -126,7 +126,7 @@ bool MergeLogs(store::Disk& disk, uint64_t seed) {
   if (!distribution.Load(seed)) return false;
   distribution.Plan([](GroupId) { return std::optional(0U); });
   SharedLog& log = distribution.first();
-  return distribution.Perform() && (!log.has_payload_files() || log.Compact()) &&
+  return distribution.Perform() && (!log.needs_compaction() || log.Compact()) &&
          store::LowerFormatToMember(disk);
 }
 

@@ -1,7 +1,6 @@
 #include "raft/shared_log.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "store/store_format.h"
 
@@ -11,8 +10,6 @@ namespace {
 // An empty batch then shows that the last real one was whole.
 constexpr uint64_t kSealTicks = 10;
 constexpr uint64_t kDrainTicks = 100;
-constexpr uint64_t kZerosAheadMax = uint64_t{512} << 10;
-constexpr size_t kEncodedBytesKept = size_t{8} << 20;
 
 // Returns the oldest segment with an entry that the next start needs, or kNever.
 uint64_t FirstNeededSegment(const MemberLog& member) {
@@ -20,18 +17,6 @@ uint64_t FirstNeededSegment(const MemberLog& member) {
     if (span.last > member.checkpoint) return span.segment;
   }
   return kNever;
-}
-
-LogRecord NextRecord(const MemberLog& member) {
-  const EntryRange& entries = member.entries;
-  const uint64_t after = std::max(member.written, entries.base());
-  LogRecord record{member.group,  member.id, member.term,          member.vote,
-                   member.commit, after,     entries.TermAt(after)};
-  record.entries.reserve(entries.last() - after);
-  for (uint64_t index = after + 1; index <= entries.last(); ++index) {
-    record.entries.push_back(entries.At(index));
-  }
-  return record;
 }
 
 }  // namespace
@@ -118,7 +103,7 @@ bool SharedLog::IsDrainDue() const {
 void SharedLog::Tick() {
   ++ticks_;
   ++quiet_ticks_;
-  if (!writing_ && quiet_ticks_ >= kSealTicks) {
+  if (!is_writing() && quiet_ticks_ >= kSealTicks) {
     wants_batch_ |= !sealed_;
     std::string().swap(encoded_);
     payloads_.FreeBuffers();
@@ -129,7 +114,7 @@ void SharedLog::Tick() {
     wants_batch_ = wants_segment_ = true;
   }
   review_due_ |= std::exchange(may_free_, false) && segments_.size() > 1;
-  if (review_due_ && !writing_) Review();
+  if (review_due_ && !is_writing()) Review();
 }
 
 bool SharedLog::has_writes() const {
@@ -137,86 +122,11 @@ bool SharedLog::has_writes() const {
          (!segments_.empty() && segments_.front().number < free_below_);
 }
 
-bool SharedLog::Write() {
-  if (review_due_) Review();
-  writing_ = true;
-  const bool written = WriteQueued() && FreeSegments();
-  writing_ = false;
-  if (review_due_) Review();
-  return written;
-}
-
 bool SharedLog::MakeDirectory() {
   const std::string first = DirectoryOf(0);
   if (!disk_.MakeDirectory(first) || !disk_.SyncDirectory(".")) return false;
   return directory_ == first || (store::RaiseFormat(disk_, store::Format::kRaftFiles) &&
                                  disk_.MakeDirectory(directory_) && disk_.SyncDirectory(first));
-}
-
-bool SharedLog::WriteQueued() {
-  has_directory_ = has_directory_ || (MakeDirectory() && SaveState());
-  if (!has_directory_) return false;
-  if (queue_.empty() && !wants_batch_) return true;
-  if (file_ == nullptr || wants_segment_ || segments_.back().size() >= tuning_.segment_bytes) {
-    if (!BeginSegment()) return false;
-  }
-
-  std::vector<MemberPtr> members = std::exchange(queue_, {});
-  std::erase_if(members, [](const MemberPtr& member) { return member->forgotten; });
-  std::vector<LogRecord> records;
-  std::vector<uint64_t> versions;
-  for (const MemberPtr& member : members) {
-    records.push_back(NextRecord(*member));
-    versions.push_back(member->version);
-    member->written = member->entries.last();
-    member->queued = false;
-    state_changed_ |= !std::exchange(member->listed, true);
-  }
-  // The state names a segment and a member before they have anything to lose.
-  const bool durable =
-      (!state_changed_ || SaveState()) && WritePayloads(members, records) && WriteBatch(records);
-  has_failed_ = !durable;
-  for (size_t i = 0; i < members.size(); ++i) {
-    MemberLog& member = *members[i];
-    const LogRecord& record = records[i];
-    if (!durable) {
-      member.written = std::min(member.written, record.after);
-      member.payload_files.clear();
-      Enqueue(members[i]);
-      continue;
-    }
-    NoteRecord(member, record, segments_.back().number);
-    member.durable_version = versions[i];
-    member.durable_commit = std::max(member.durable_commit, record.commit);
-    // Another leader may have replaced these entries during the write.
-    if (member.entries.Has(record.last(), record.last_term())) {
-      member.persisted = std::max(member.persisted, record.last());
-    }
-    news_.push_back(member.group);
-  }
-  return durable;
-}
-
-// Puts references in the place of the entries that get a file.
-bool SharedLog::WritePayloads(const std::vector<MemberPtr>& members,
-                              std::vector<LogRecord>& records) {
-  if (!writes_payloads_ || has_failed_) return true;
-  for (size_t i = 0; i < members.size(); ++i) {
-    MemberLog& member = *members[i];
-    for (EntryPtr& entry : records[i].entries) {
-      std::optional<PayloadFiles::Written> written;
-      // One that only moves to a new segment is of no more use to its owner.
-      if (entry->index > member.persisted &&
-          !payloads_.Write(segments_.back().number, member, *entry, written)) {
-        return payloads_.Finish(false);
-      }
-      if (!written) continue;
-      member.payload_files[{entry->index, entry->term}] = std::move(written->file);
-      segments_.back().payload_bytes += written->bytes;
-      entry = std::move(written->reference);
-    }
-  }
-  return payloads_.Finish(true);
 }
 
 void SharedLog::NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment) {
@@ -228,30 +138,6 @@ void SharedLog::NoteRecord(MemberLog& member, const LogRecord& record, uint64_t 
     member.spans.push_back({segment});
   }
   member.spans.back().last = record.last();
-}
-
-bool SharedLog::WriteBatch(const std::vector<LogRecord>& records) {
-  Segment& segment = segments_.back();
-  EncodeBatch(next_batch_, records, {secret_, segment.number, segment.bytes}, disk_.cipher(),
-              encoded_);
-  const uint64_t end = segment.bytes + encoded_.size();
-  // A write that leaves the size of its file alone takes half the time, so zeros go ahead.
-  if (end > file_bytes_ && end < tuning_.segment_bytes && encoded_.size() < kZerosAheadMax / 8) {
-    encoded_.resize(encoded_.size() + std::min(end, kZerosAheadMax));
-  }
-  const bool durable = file_->WriteDurably(segment.bytes, encoded_);
-  file_bytes_ = std::max(file_bytes_, segment.bytes + encoded_.size());
-  if (encoded_.capacity() > kEncodedBytesKept) std::string().swap(encoded_);
-  if (!durable) {
-    wants_segment_ = true;
-    return false;
-  }
-  segment.bytes = end;
-  ++next_batch_;
-  sealed_ = records.empty();
-  wants_batch_ = wants_segment_;
-  may_free_ = true;
-  return true;
 }
 
 // Its old batches do not count, because a checksum covers the number of its segment. Only a full

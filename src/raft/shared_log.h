@@ -22,9 +22,10 @@ namespace martlet::raft {
 
 /// Makes the changes of any number of members durable with one write. Only Load() reads.
 ///
-/// Batch n + 1 is written only when batch n is durable. So a broken batch with a successor was
-/// damaged later, and one without is torn. After a start or a failure the last batch may be visible
-/// without being durable, so a new segment repeats its number and its changes.
+/// A batch says which ones were durable when it was written: usually all before it. So a broken
+/// batch that another calls durable was damaged later, and any other is torn. After a start or a
+/// failure the last batches may be visible without being durable, so a new segment repeats their
+/// changes, under the number of the first.
 ///
 /// Ownership: its node's.
 /// Thread:    one. Load() and Write() wait for the disk; all else may be called meanwhile.
@@ -52,7 +53,13 @@ class SharedLog {
 
   void Tick();
   bool has_writes() const;
+  /// REQUIRES: none is under way, or MayOverlap().
   bool Write();
+  /// The next Write() gives the store the format that MayOverlap() needs.
+  void AllowOverlap(bool allowed) { allows_overlap_ = allowed; }
+  /// Whether another fiber may call Write() now, beside those that wait for their batches.
+  bool MayOverlap() const;
+  bool is_writing() const { return writers_ > 0; }
   /// The groups whose members have become more durable or `pressed` since the last call.
   std::vector<GroupId> TakeNews() { return std::exchange(news_, {}); }
 
@@ -66,6 +73,10 @@ class SharedLog {
   /// Whether Load() has met records of members that are forgotten.
   bool has_stale_records() const { return has_stale_records_; }
   bool has_payload_files() const { return !payloads_.empty(); }
+  /// Whether the store's format can be lowered only after Compact().
+  bool needs_compaction() const {
+    return has_payload_files() || std::ranges::any_of(segments_, &Segment::has_overlap);
+  }
   /// Write(), and an empty batch, so that damage to the last one cannot pass for a torn write.
   bool Seal();
   /// Leaves only the votes, and the entries behind the checkpoints. No payload file is made again.
@@ -81,6 +92,18 @@ class SharedLog {
     uint64_t first_batch = 0;
     uint64_t bytes = 0;
     uint64_t payload_bytes = 0;
+    bool has_overlap = false;
+  };
+  // It counts once it and all before it are durable.
+  struct Batch {
+    enum class State : uint8_t { kPreparing, kInFlight, kDurable, kFailed };
+
+    std::vector<MemberPtr> members;
+    std::vector<LogRecord> records;
+    std::vector<uint64_t> versions;
+    uint64_t overlap = 0;  // see LogBatch
+    uint64_t end = 0;      // in the last segment
+    State state = State::kPreparing;
   };
   struct Replay;
 
@@ -102,7 +125,10 @@ class SharedLog {
   bool WriteAndSeal();
   bool MakeDirectory();
   bool WritePayloads(const std::vector<MemberPtr>& members, std::vector<LogRecord>& records);
-  bool WriteBatch(const std::vector<LogRecord>& records);
+  Batch& TakeQueue();
+  bool WriteBatch(Batch& batch);
+  void FinishBatches();
+  void OnDurable(const Batch& batch);
   bool BeginSegment();
   std::unique_ptr<store::File> ReuseSpare(uint64_t number);
   bool SaveState();
@@ -121,6 +147,7 @@ class SharedLog {
   uint64_t secret_;
   std::map<std::pair<GroupId, MemberId>, MemberPtr> members_;
   std::vector<MemberPtr> queue_;
+  std::deque<Batch> batches_;  // at most kBatchesInFlightMax
   std::vector<GroupId> news_;
   std::deque<Segment> segments_;
   Segment spare_;                 // a freed one, whose file the next will overwrite; number 0: none
@@ -135,6 +162,10 @@ class SharedLog {
   uint64_t quiet_ticks_ = 0;
   uint64_t drain_at_ = kNever;  // the tick, unless the log is quiet earlier
   std::string encoded_;
+  std::string failure_;  // of the last batch that has failed
+  unsigned writers_ = 0;
+  bool allows_overlap_ = false;
+  bool has_overlap_format_ = false;
   bool has_directory_ = false;
   bool state_changed_ = false;
   bool state_saved_ = false;  // since the last look at the leftovers
@@ -148,7 +179,6 @@ class SharedLog {
   bool wants_segment_ = false;
   bool may_free_ = false;
   bool review_due_ = false;
-  bool writing_ = false;
 };
 
 }  // namespace martlet::raft

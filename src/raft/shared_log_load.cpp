@@ -7,10 +7,15 @@
 namespace martlet::raft {
 
 struct SharedLog::Replay {
+  struct Record {
+    uint64_t batch = 0;
+    MemberPtr member;
+    uint64_t after = 0;
+  };
+
   bool damaged = false;
-  bool any_batch = false;
-  /// The members of the last batch, and where their records begin.
-  std::vector<std::pair<MemberPtr, uint64_t>> newest;
+  std::optional<uint64_t> durable_below;  // according to the last batch
+  std::vector<Record> in_doubt;           // of the batches from there on
 };
 
 bool SharedLog::Load() {
@@ -76,9 +81,10 @@ bool SharedLog::LoadSegments() {
     member->persisted = member->written = member->entries.last();
     member->durable_commit = member->commit;
   }
-  if (replay.any_batch) --next_batch_;
-  for (const auto& [member, after] : replay.newest) {
-    member->persisted = member->written = after;
+  next_batch_ = replay.durable_below.value_or(next_batch_);
+  for (const auto& [batch, member, after] : replay.in_doubt) {
+    member->persisted = member->written =
+        std::clamp(after, member->entries.base(), member->written);
     member->durable_commit = 0;
     member->vital_version = ++member->version;
     Enqueue(member);
@@ -98,19 +104,26 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
       disk_.SetError(PathOf(number) + " has another key, or was written by a later version", 0);
       return false;
     }
-    const bool repeats = place.offset == 0 && batch->number + 1 == next_batch_;
+    const bool repeats = place.offset == 0 && next_batch_ - batch->number <= kBatchesInFlightMax;
     if (batch->number != next_batch_ && !repeats) break;
     if (place.offset == 0) segment.first_batch = batch->number;
     next_batch_ = batch->number + 1;
-    replay.any_batch = true;
-    replay.newest.clear();
+    segment.has_overlap |= batch->overlap > 0;
+    replay.durable_below = batch->durable_below();
+    std::erase_if(replay.in_doubt, [&](const Replay::Record& one) {
+      return one.batch < batch->durable_below() || one.batch >= batch->number;
+    });
     for (const LogRecord& record : batch->records) {
       if (!ReplayRecord(record, number, replay)) return false;
     }
     place.offset += batch->bytes;
   }
   for (; place.offset < text.size() && !replay.damaged; place.offset += store::kPageBytes) {
-    replay.damaged = DecodeBatch(text, place, disk_.cipher()).has_value();
+    const std::optional<LogBatch> later = DecodeBatch(text, place, disk_.cipher());
+    if (!later) continue;
+    // One that has overtaken the missing batch was never confirmed.
+    replay.damaged = later->number <= next_batch_ || later->durable_below() > next_batch_;
+    segment.has_overlap = true;
   }
   return true;
 }
@@ -147,7 +160,7 @@ bool SharedLog::ReplayRecord(const LogRecord& record, uint64_t segment, Replay& 
     member.entries.Append(std::move(entry));
   }
   NoteRecord(member, record, segment);
-  replay.newest.emplace_back(found->second, std::max(record.after, member.entries.base()));
+  replay.in_doubt.push_back({next_batch_ - 1, found->second, record.after});
   return true;
 }
 

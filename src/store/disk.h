@@ -34,6 +34,8 @@ class File {
   virtual bool Sync() = 0;
   /// Write() and Sync() in one, for whole pages of a file that was opened as kJournal.
   virtual bool WriteDurably(uint64_t offset, std::string_view bytes) = 0;
+  /// Whether fibers may be in WriteDurably() together, and each learns of its own failure.
+  virtual bool takes_parallel_writes() const { return false; }
   /// A hint that the file is complete: writing it out can begin.
   virtual void StartWriteback() {}
   /// A hint that no Sync() will be needed for the writes so far.
@@ -92,6 +94,8 @@ class Disk {
   virtual void StartSync(std::vector<std::string> paths) = 0;
   /// Waits for the last StartSync(), if there is one to wait for.
   virtual bool FinishSync() = 0;
+  /// What a sync takes at present; 0: it is unknown.
+  virtual uint64_t SyncMicroseconds() const { return 0; }
   /// The room for more data.
   virtual uint64_t FreeBytes() = 0;
   virtual std::string error() const = 0;

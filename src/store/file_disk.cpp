@@ -154,8 +154,14 @@ class FileDisk::OpenFile final : public File {
   }
 
   bool WriteDurably(uint64_t offset, std::string_view bytes) override {
-    return direct_ ? WriteAll(offset, Aligned(bytes), true) : Write(offset, bytes) && Sync();
+    if (!direct_) return Write(offset, bytes) && Sync();
+    std::string pages = std::exchange(pages_, {});
+    const bool written = WriteAll(offset, Aligned(bytes, pages), true);
+    pages_ = std::move(pages);
+    return written;
   }
+  // An error of the page cache goes to whichever sync sees it first.
+  bool takes_parallel_writes() const override { return direct_; }
 
   void StartWriteback() override {
     const FileCache::Use use(entry_);
@@ -221,11 +227,11 @@ class FileDisk::OpenFile final : public File {
     return Fail("write");
   }
 
-  std::string_view Aligned(std::string_view bytes) {
+  static std::string_view Aligned(std::string_view bytes, std::string& pages) {
     if (reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytes == 0) return bytes;
     size_t room = bytes.size() + kPageBytes;
-    if (pages_.size() < room) pages_.resize(room);
-    void* begin = pages_.data();
+    if (pages.size() < room) pages.resize(room);
+    void* begin = pages.data();
     std::align(kPageBytes, bytes.size(), begin, room);
     std::memcpy(begin, bytes.data(), bytes.size());
     return {static_cast<const char*>(begin), bytes.size()};

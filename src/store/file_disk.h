@@ -66,6 +66,7 @@ class FileDisk final : public Disk {
   std::vector<bool> SyncEach(const std::vector<File*>& files) override;
   void StartSync(std::vector<std::string> paths) override;
   bool FinishSync() override;
+  uint64_t SyncMicroseconds() const override { return io_->sync_us(); }
   uint64_t FreeBytes() override;
   std::string error() const override { return errors_[base::Fiber::Current()].text; }
   int error_number() const override { return errors_[base::Fiber::Current()].number; }

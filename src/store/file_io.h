@@ -33,6 +33,8 @@ class FileIo {
   /// Any other calls that may wait. They may run on another thread, so `calls` must touch only
   /// what no other fiber does.
   virtual int64_t Call(absl::FunctionRef<int64_t()> calls) { return calls(); }
+  /// See Disk::SyncMicroseconds().
+  virtual uint64_t sync_us() const { return 0; }
 
   /// One for any thread.
   static FileIo& Blocking();

@@ -9,6 +9,7 @@
 
 #include "s2/crc32c.h"
 #include "store/store_format.h"
+#include "store/zeros_ahead.h"
 
 namespace martlet::store {
 namespace {
@@ -214,7 +215,6 @@ bool Journal::Write(const JournalBatch& batch) {
 }
 
 bool Journal::TryWrite(const JournalBatch& batch) {
-  constexpr uint64_t kAheadMax = uint64_t{512} << 10;
   const size_t bytes = batch.EncodedBytes();
   if (state_ && !needs_replay_ && (needs_switch_ || !HasRoom(bytes)) && !Switch()) {
     needs_replay_ = true;
@@ -226,10 +226,10 @@ bool Journal::TryWrite(const JournalBatch& batch) {
     if (!half.paths.contains(entry.path)) half.paths.emplace(entry.path);
   }
   batch.Encode(number_, offset_, JournalState{secret_, generation_}.seed(), encoded_);
-  // A write that leaves the size of its file alone takes half the time, so zeros go ahead.
   const uint64_t end = offset_ + bytes;
-  if (end > half.size && end < file_bytes_ && bytes < kAheadMax / 8) {
-    encoded_.resize(bytes + std::min({end, kAheadMax, file_bytes_ - end}));
+  if (end > half.size && end < file_bytes_) {
+    encoded_.resize(bytes +
+                    std::min(ZerosAhead(bytes, end, disk_.SyncMicroseconds()), file_bytes_ - end));
   }
   needs_switch_ = !half.file->WriteDurably(offset_, encoded_);
   if (needs_switch_) return false;

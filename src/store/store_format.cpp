@@ -28,7 +28,7 @@ bool ChangeFormat(Disk& disk, Choose choose) {
 std::optional<Format> ParseFormat(std::string_view text) {
   if (text.size() != 2 || text[1] != '\n') return std::nullopt;
   const int number = text[0] - '0';
-  if (number < 1 || number > static_cast<int>(Format::kQueues)) return std::nullopt;
+  if (number < 1 || number > static_cast<int>(Format::kParallelWrites)) return std::nullopt;
   return static_cast<Format>(number);
 }
 
@@ -50,6 +50,7 @@ bool LowerFormat(Disk& disk) {
 
 bool LowerFormatToMember(Disk& disk) {
   return ChangeFormat(disk, [](Format present) {
+    if (present == Format::kParallelWrites) return Format::kQueues;
     return present == Format::kRaftFiles ? Format::kMember : present;
   });
 }

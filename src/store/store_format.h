@@ -20,6 +20,7 @@ enum class Format : uint8_t {
   kMember = 5,     // it has joined a cluster or promised to; for good, and it includes kEncoded
   kRaftFiles = 6,  // there may be several Raft logs, and payload files beside them
   kQueues = 7,  // consumers may have held or dying messages; for good, and it includes all others
+  kParallelWrites = 8,  // a Raft log may have batches that were written at the same time
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.
@@ -35,8 +36,8 @@ bool RaiseFormat(Disk& disk, Format format);
 /// Returns to kPlain, unless the store has kEncoded or more. REQUIRES: there is no journal, and no
 /// checkpoint with changes.
 bool LowerFormat(Disk& disk);
-/// From kRaftFiles only. REQUIRES: the store is a member's, with one Raft log that refers to no
-/// payload file.
+/// From kRaftFiles to kMember, and from kParallelWrites to kQueues, which it may hide. REQUIRES:
+/// the store is a member's, with one Raft log that needs neither.
 bool LowerFormatToMember(Disk& disk);
 
 }  // namespace martlet::store

@@ -45,11 +45,14 @@ void AddJetStream(const std::vector<Node*>& members, const char* settings, Chanc
   const bool is_mixed = chance.OneIn(4);
   const int shards = chance.Pick({1, 1, 2});
   const char* const key = chance.OneIn(6) ? ", key: \"not a secret\"" : "";
+  const bool is_parallel = members.size() > 1 && chance.OneIn(2);
   for (Node* const node : members) {
     node->host.disk.sync_time = sync_time;
     node->config += absl::Substitute(
-        "jetstream {store_dir: \"/store\", $4, shards: $0$1}\nmqtt {listen: \"$2:$3\"}\n",
-        is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort, settings);
+        "jetstream {store_dir: \"/store\", $4, shards: $0$1, parallel_writes: $5}\n"
+        "mqtt {listen: \"$2:$3\"}\n",
+        is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort, settings,
+        is_parallel);
   }
 }
 

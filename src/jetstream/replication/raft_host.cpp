@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "jetstream/replication/cluster.h"
+#include "raft/log_batch.h"
 #include "raft/shard_logs.h"
+#include "store/sync_meter.h"
 
 namespace martlet::jetstream {
 
@@ -35,14 +37,27 @@ void RaftHost::Reset(const Membership& membership) {
                 raft::ShardPlace{engine_.shard, shards});
 }
 
+// So all shards together add at most 1,000 writes a second, and fewer when a volume throttles.
+bool RaftHost::IsOverlapDue() {
+  if (engine_.closes || !node_->MayOverlap() ||
+      engine_.host.SyncMicroseconds() < store::SyncMeter::kSlowUs)
+    return false;
+  const uint64_t now = engine_.timers.now();
+  if (now < overlaps_from_ms_) engine_.timers.Arm(overlap_timer_, overlaps_from_ms_ - now);
+  return now >= overlaps_from_ms_;
+}
+
 void RaftHost::Work() {
   if (std::exchange(wants_flush_, false)) node_->Flush();
-  if (!wants_write_ || !is_idle()) return;
+  node_->AllowOverlap(engine_.settings.options.parallel_writes);
+  if (is_idle() ? !wants_write_ : !IsOverlapDue()) return;
   wants_write_ = false;
-  is_writing_ = true;
+  overlaps_from_ms_ =
+      engine_.timers.now() +
+      std::max<uint64_t>(engine_.directory.shards(),
+                         engine_.host.SyncMicroseconds() / 1000 / raft::kBatchesInFlightMax);
   writer_.Start(this, [this] {
     node_->Write();
-    is_writing_ = false;
     written_.WakeAll();
     WantFlush();
   });
@@ -58,7 +73,7 @@ void RaftHost::Close() {
 }
 
 void RaftHost::CloseLog() {
-  while (is_writing_) written_.Wait();
+  while (node_->is_writing()) written_.Wait();
   if (cluster_.is_started()) node_->CompactLog();
   if (!engine_.directory.NoteLogClosed() || raft::MergeLogs(*engine_.disk, engine_.random.Next()))
     return;

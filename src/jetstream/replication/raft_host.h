@@ -12,7 +12,7 @@ namespace martlet::jetstream {
 
 class Cluster;
 
-/// Gives the node its way to other servers and shards, and writes its log on a fiber.
+/// Gives the node its way to other servers and shards, and writes its log on fibers.
 ///
 /// Ownership: its cluster's.
 /// Thread:    that of the engine.
@@ -49,14 +49,17 @@ class RaftHost final : private raft::Surroundings {
     engine_.host.WantWork();
   }
 
+  bool IsOverlapDue();
+
   Cluster& cluster_;
   EngineContext& engine_;
   std::optional<raft::Node> node_;
   base::FiberQueue written_;
-  bool is_writing_ = false;
   base::Fibers writer_{[this] { engine_.host.WantWork(); }};
   bool wants_flush_ = false;
   bool wants_write_ = false;
+  uint64_t overlaps_from_ms_ = 0;
+  base::Timer overlap_timer_ = base::Timer::Bind<&RaftHost::WantFlush>(this);
 };
 
 }  // namespace martlet::jetstream

@@ -37,7 +37,7 @@ class DiskRequests final : public store::FileIo {
   void RunCompletions() { helpers_.RunCompletions(); }
   /// Whether the disk has left a request unanswered for two seconds.
   bool is_hung();
-  uint64_t sync_us() const { return syncs_.typical_us(); }
+  uint64_t sync_us() const override { return syncs_.typical_us(); }
   bool is_bottleneck() const { return syncs_.IsBottleneck(loop_.Now() / 1000); }
   /// From now on a request that takes kShutdownMs ends the process, or halts an embedded server.
   void BeginShutdown() { stopped_ms_ = timers_.now(); }

@@ -51,6 +51,8 @@ BLOCKS = {
     "mqtt": JETSTREAM + "\nmqtt {host: 127.0.0.1, port: -1\n%s}",
     "unix_socket": 'unix_socket {path: "{dir}/a.sock"\n%s}',
     "jetstream": 'jetstream {store_dir: "{dir}"\n%s}',
+    "jetstream.parallel_writes only":
+        'server_name: a\ncluster {name: c, listen: 127.0.0.1:-1}\njetstream {store_dir: "{dir}"\n%s}',
     "jetstream.limits": 'jetstream {store_dir: "{dir}", limits {%s}}',
     "jetstream.limits.batch": 'jetstream {store_dir: "{dir}", limits {batch {%s}}}',
     "accounts.NAME": JETSTREAM + "\naccounts {B {exports: [{stream: x}]}, A {users: " + USERS + "\n%s}}",
@@ -371,6 +373,7 @@ CASES = {
         "extension_hint": "no_extend",
         "unique_tag": (None, "az", "JetStreamUniqueTag"),
         "replica_reads": (None, True, p.varz("jetstream", "config", "replica_reads")),
+        "parallel_writes": (None, True, p.varz("jetstream", "config", "parallel_writes")),
         "max_outstanding_catchup": "1MB",
         "max_buffered_size": "1MB",
         "max_buffered_msgs": 5,

@@ -19,6 +19,8 @@ class WatchedDisk final : public store::Disk {
   store::SimulatedDisk files;
   std::function<void()> wait;
   std::function<void(const std::string& path, uint64_t offset)> on_durable;
+  /// If set, it takes the place of File::WriteDurably().
+  std::function<bool(store::File&, uint64_t offset, std::string_view bytes)> write_durably;
 
   std::unique_ptr<store::File> Open(const std::string& path, Mode mode) override {
     auto file = files.Open(path, mode);
@@ -56,11 +58,13 @@ class WatchedDisk final : public store::Disk {
       return file_->Sync();
     }
     bool WriteDurably(uint64_t offset, std::string_view bytes) override {
+      if (disk_.write_durably) return disk_.write_durably(*file_, offset, bytes);
       disk_.wait();
       if (!Write(offset, bytes) || !Sync()) return false;
       disk_.on_durable(path_, offset);
       return true;
     }
+    bool takes_parallel_writes() const override { return true; }
 
    private:
     WatchedDisk& disk_;
