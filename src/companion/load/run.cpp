@@ -54,6 +54,8 @@ absl::Status CheckStream(const Plan& plan) {
     return Refuse("a rate is not possible with JetStream, except in 'js latency'");
   if (is_timed && (plan.rate == 0 || plan.publishers > 1))
     return Refuse("'js latency' needs a --rate above 0, and --clients 1");
+  if (is_timed && (plan.subscribers != 1 || !plan.queue.empty()))
+    return Refuse("'js latency' has one consumer: leave out --subs and --queue");
   if (is_timed && plan.size_bytes < Contents::kTimedBytes)
     return Refuse("latency needs payloads of at least " + std::to_string(Contents::kTimedBytes) +
                   " bytes");
