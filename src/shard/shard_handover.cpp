@@ -195,6 +195,7 @@ bool ShardHandover::Freeze() {
   const bool is_late = shard_.now_ms() >= began_ms_ + kFlushMs;
   if (is_frozen_ && !is_late && shard_.loop().Poll()) return false;
   is_frozen_ = true;
+  shard_.context_.failover.Flush();
   if (shard_.streams_ != nullptr) shard_.streams_->handover().Freeze();
   std::vector<Connection*> busy;
   bool all_stay = true;

@@ -78,6 +78,11 @@ bool FailoverHold::Release(uint64_t sender, Queue& queue) {
   return true;
 }
 
+void FailoverHold::Flush() {
+  for (auto& [key, queue] : queues_) queue.until_ns = 0;
+  OnTimer();
+}
+
 void FailoverHold::OnTimer() {
   for (auto at = queues_.begin(); at != queues_.end();)
     at = Release(at->first.first, at->second) ? queues_.erase(at) : std::next(at);

@@ -40,6 +40,8 @@ class FailoverHold {
   void Enable(QueueOf queue_of) { queue_of_ = std::move(queue_of); }
   bool empty() const { return queues_.empty(); }
   void OnRouteClosing();
+  /// Passes on or refuses all that it has, which an upgrade would drop without an answer.
+  void Flush();
 
   // These take permitted messages, and return whether the caller is done with them.
 

@@ -2,6 +2,7 @@
 import signal
 
 from harness import PATIENCE_SECONDS, wait_for
+from upgrades import upgrade
 
 
 def lose_leader(cluster):
@@ -36,3 +37,14 @@ def test_without_a_majority_a_publish_is_refused_and_never_stored(new_cluster):
     other.signal(signal.SIGCONT)
     assert answer.status.startswith("503")
     assert client.put("S.a") and client.count("S") == 1
+
+
+def test_an_upgrade_leaves_no_held_publish_unanswered(new_cluster):
+    cluster = new_cluster()
+    own, other = lose_leader(cluster)
+    other.kill()
+    client = cluster.client(own)
+    waiting = client.send("S.a")
+    client.flush()
+    upgrade(own)
+    assert client.take(waiting, PATIENCE_SECONDS).status.startswith("503")
