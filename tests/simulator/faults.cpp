@@ -112,7 +112,9 @@ class Fault {
   void Freeze() {
     Begin("freeze");
     node_.process().SetFrozen(true);
+    world_.frozen_since = Now();
     Last();
+    world_.frozen_since = kNever;
     node_.process().SetFrozen(false);
   }
 

@@ -100,6 +100,7 @@ struct World {
   Time first_failure = kNever;
   Time last_failure = 0;  // of the victim
   Time killed_at = kNever;
+  Time frozen_since = kNever;
   Time calm_from = 0;
   Time busy_from = 0;
   Time busy_until = 0;

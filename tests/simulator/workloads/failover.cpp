@@ -10,6 +10,8 @@ namespace {
 // Until all connections of a killed server are seen to close.
 constexpr Time kClosingTime = 25 * kMillisecond;
 constexpr Time kFailoverTime = 250 * kMillisecond;
+// The shortest election timeout, less the time between two heartbeats and a tick.
+constexpr Time kTimeoutMin = 700 * kMillisecond;
 
 struct Probe {
   Time sent_at;
@@ -21,7 +23,8 @@ bool FollowsKill(const World& world, Time time) {
          time < world.killed_at + kSecond / 2;
 }
 
-void SendProbes(const World& world, NatsClient& client, uint64_t& last_sequence) {
+void SendProbes(const World& world, NatsClient& client, bool victim_leads,
+                uint64_t& last_sequence) {
   std::vector<Probe> probes;
   const std::string inbox = absl::StrCat("probed.", Now(), ".");
   const uint64_t answers = client.Subscribe(inbox + "*", [&](const Message& ack) {
@@ -30,6 +33,9 @@ void SendProbes(const World& world, NatsClient& client, uint64_t& last_sequence)
     probe.sequence = ack.Number("seq");
     if (FollowsKill(world, probe.sent_at) && Now() > probe.sent_at + kFailoverTime)
       Fail("a failover is slow", ack.subject);
+    if (victim_leads && probe.sequence != 0 && probe.sent_at > world.frozen_since &&
+        Now() < world.frozen_since + kTimeoutMin)
+      Fail("a frozen leader is replaced before its timeout", ack.subject);
   });
   for (; world.is_busy(); client.Idle(3 * kMillisecond)) {
     client.Publish("PROBE", "", absl::StrCat(inbox, probes.size()));
@@ -60,7 +66,9 @@ void RunFailover(World& world, Chance& chance) {
   for (uint64_t last_sequence = 0; world.is_running(); client.Idle(10 * kMillisecond)) {
     if (!world.is_busy()) continue;
     const std::string before = world.failure == Failure::kCutLink ? leader_since("INFO", "") : "";
-    SendProbes(world, client, last_sequence);
+    const bool victim_leads = JsonField(client.Retry("$JS.API.STREAM.INFO.PROBE", "").body,
+                                        "cluster.leader") == world.victim->host.name;
+    SendProbes(world, client, victim_leads, last_sequence);
     if (!before.empty() && leader_since("INFO", "") != before)
       Fail("a broken link deposes a leader", before);
   }
