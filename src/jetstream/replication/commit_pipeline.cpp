@@ -16,7 +16,10 @@ uint64_t CommitPipeline::due() const {
   if (!has_batch()) return std::max(start, entry_.lazy_due());
   if (bytes >= CommitWindow::kBatchBytes || changed_at_ == kNotDue) return start;
   if (!outbox_.empty() || !entry_.may_wait()) return std::max(start, context_.pace.start_ms());
-  return std::max(start, std::min(changed_at_ + kUnawaitedMs, entry_.lazy_due()));
+  // At the same time as the shard's other streams, so that they share a sync.
+  constexpr uint64_t kGridMs = 16;
+  const uint64_t shared = (changed_at_ + kUnawaitedMs) / kGridMs * kGridMs;
+  return std::max(start, std::min(shared, entry_.lazy_due()));
 }
 
 bool CommitPipeline::is_blocked() const { return entry_.is_full() || outbox_.is_full(); }

@@ -23,8 +23,8 @@ namespace martlet::jetstream {
 /// Bound:    see CommitWindow.
 class CommitPipeline {
  public:
-  /// So long, changes that nobody awaits, such as plain acks, wait for an entry to join. Their own
-  /// sync would delay the next request.
+  /// At most so long, changes that nobody awaits, such as plain acks, wait for an entry to join.
+  /// Their own sync would delay the next request.
   static constexpr uint64_t kUnawaitedMs = 20;
 
   CommitPipeline(Context& context, raft::Group& group, ReplicaStore& store)
