@@ -58,9 +58,20 @@ void RaftHost::Work() {
                          engine_.host.SyncMicroseconds() / 1000 / raft::kBatchesInFlightMax);
   writer_.Start(this, [this] {
     node_->Write();
+    ReportFailure();
     written_.WakeAll();
     WantFlush();
   });
+}
+
+void RaftHost::ReportFailure() {
+  const std::string& failure = node_->disk_failure();
+  if (std::exchange(has_failed_, !failure.empty()) == !failure.empty()) return;
+  if (!has_failed_)
+    return engine_.host.Report(base::LogLevel::kInfo, "JetStream can write its Raft log again");
+  engine_.host.Report(
+      base::LogLevel::kError,
+      "JetStream cannot write its Raft log and tries again every second: " + failure);
 }
 
 void RaftHost::WantFlush() {

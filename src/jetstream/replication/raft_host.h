@@ -50,6 +50,7 @@ class RaftHost final : private raft::Surroundings {
   }
 
   bool IsOverlapDue();
+  void ReportFailure();
 
   Cluster& cluster_;
   EngineContext& engine_;
@@ -58,6 +59,7 @@ class RaftHost final : private raft::Surroundings {
   base::Fibers writer_{[this] { engine_.host.WantWork(); }};
   bool wants_flush_ = false;
   bool wants_write_ = false;
+  bool has_failed_ = false;
   uint64_t overlaps_from_ms_ = 0;
   base::Timer overlap_timer_ = base::Timer::Bind<&RaftHost::WantFlush>(this);
 };

@@ -108,6 +108,18 @@ TEST_P(PipelineOnStorage, WritesAndReadsTakeOneRoundTripAndKeepTheirOrder) {
   }
 }
 
+TEST_F(Pipeline, ALogThatCannotBeWrittenIsReported) {
+  Create();
+  Server& follower = Follower();
+  follower.disk->set_fault([](const std::string& path) { return path.starts_with("raft/"); });
+  EXPECT_EQ(Publish("x"), 1);
+  world_.Pass(100);
+  EXPECT_THAT(world_.log, testing::HasSubstr("cannot write its Raft log"));
+  follower.disk->Heal();
+  EXPECT_TRUE(BecomeEqual());
+  EXPECT_THAT(world_.log, testing::HasSubstr("can write its Raft log again"));
+}
+
 TEST_F(Pipeline, APacedCommitStartsWhileAnUpgradeHoldsTheTimers) {
   Create(R"("num_replicas":1)");
   Server& leader = Leader();
