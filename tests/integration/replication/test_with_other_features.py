@@ -333,3 +333,15 @@ def test_a_stream_among_a_thousand_idle_ones(new_cluster, full):
     cluster.check_copies("S", acked)
     assert app.api("INFO")["streams"] == 1001
     assert [app.put(name) for name in idle[::20]] == [1] * 50
+
+
+def test_parallel_writes_raise_the_format_until_a_clean_stop(new_cluster):
+    cluster = new_cluster(jetstream="parallel_writes: true")
+    cluster.app.add_stream("S")
+    stored = cluster.app.fill("S", 20)
+    cluster.restart_all()
+    cluster.check_copies("S", stored)
+    member = cluster.members[0]
+    assert (member.store / "martlet/format").read_text() == "8\n"
+    member.retire()
+    assert (member.store / "martlet/format").read_text() == "7\n"

@@ -32,6 +32,11 @@ TEST(ReadConfig, ReadsTheEncryptionKeysUnderAllTheirNames) {
   }
 }
 
+TEST(ReadConfig, RefusesParallelWritesOnASingleServer) {
+  EXPECT_EQ(Validate(ReadText("jetstream { parallel_writes: true }").config),
+            "jetstream parallel_writes requires a cluster: remove it on a single server");
+}
+
 TEST(ReadConfig, RefusesAPreviousKeyWithoutAKeyAndATpm) {
   EXPECT_EQ(Validate(ReadText("jetstream { prev_key: a }").config),
             "jetstream prev_key requires key: name the key that replaces it");
