@@ -205,6 +205,7 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
   const bool is_for_all = endpoint->perform == &RescueMeta;
   const uint64_t key = MessageKey(message, kUnmarkedSeed);
   cluster.receipts().ledger().OnHeard(key, cluster.engine().timers.now());
+  if (!is_for_all) cluster.meta().AwaitFirstCommit();
   if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
   // A late copy of a step-down meets the election that it has caused.
   if (!is_for_all && cluster.meta().transfer().WasPerformed(key)) return;

@@ -100,6 +100,7 @@ void MetaGroup::Open(const MemberRecord& member) {
                              .on_change = [this] {
                                if (!std::exchange(was_leader_, group_->is_leader()) && was_leader_)
                                  fence_ = engine_.host.FenceRoutes();
+                               if (!leads()) engine_.awaiting.WakeAll();
                                waiting_.WakeAll();
                                cluster_.WantMetaWork();
                              }});
@@ -259,6 +260,19 @@ bool MetaGroup::Propose(MetaChange change) {
     return true;
   }
   return false;
+}
+
+// Not for long, because its majority may need a copy that only this strand can send.
+void MetaGroup::AwaitFirstCommit() {
+  constexpr uint64_t kTimeoutMs = 500;
+  const auto is_elect = [this] {
+    return group_->is_leader() && !leads() && !is_malformed_ && !engine_.closes;
+  };
+  while (is_elect()) {
+    engine_.Await(kTimeoutMs, [&] { return !is_elect() || group_->has_next(); });
+    if (!is_elect() || !group_->has_next()) return;
+    ApplyCommitted();
+  }
 }
 
 bool MetaGroup::Confirm() {

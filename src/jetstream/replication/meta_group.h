@@ -50,6 +50,8 @@ class MetaGroup {
   bool Propose(MetaChange change);
   /// Waits until a majority confirms that it leads; see SharedReads. In the turn of any strand.
   bool Confirm();
+  /// If it was just elected, waits a moment until it leads().
+  void AwaitFirstCommit();
   void UpdateEligibility();
   /// False: that member cannot lead. REQUIRES: leads().
   bool HandOver(MemberId to);

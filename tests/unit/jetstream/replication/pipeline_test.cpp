@@ -120,6 +120,23 @@ TEST_F(Pipeline, ALogThatCannotBeWrittenIsReported) {
   EXPECT_THAT(world_.log, testing::HasSubstr("can write its Raft log again"));
 }
 
+TEST_F(Pipeline, ASystemRequestWaitsForTheFirstCommitOfANewMetaLeader) {
+  Create();
+  const auto elected = [&] {
+    return std::ranges::find_if(world_.servers, [](Server& one) {
+      return one.is_up() && one.cluster().meta().group().is_leader();
+    });
+  };
+  Server& lost = *elected();
+  MoveAway(world_.servers[(IndexOf(lost) + 1) % 3]);
+  lost.Kill(true);
+  ASSERT_TRUE(world_.Await([&] { return elected() != world_.servers.end(); }));
+  ASSERT_FALSE(elected()->cluster().meta().leads());
+  const Reply reply = world_.Ask("$JS.API.SERVER.REMOVE", R"({"peer":")" + lost.name + R"("})", {},
+                                 ClusterWorld::kSystemAccount);
+  EXPECT_TRUE(reply.Has(R"("success":true)")) << reply.body;
+}
+
 TEST_F(Pipeline, APacedCommitStartsWhileAnUpgradeHoldsTheTimers) {
   Create(R"("num_replicas":1)");
   Server& leader = Leader();
