@@ -2,6 +2,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "clients/nats_client.h"
+#include "os/trace.h"
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
