@@ -85,6 +85,10 @@ class Directory {
   bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
   /// Returns true for the last shard whose Raft log is closed.
   bool NoteLogClosed() { return ++closed_logs_ == shards_; }
+  /// Whether a Raft log may begin a write beside its others: one of all shards in a millisecond.
+  bool ClaimParallelWrite(int64_t now_ms) {
+    return parallel_write_ms_.exchange(now_ms, std::memory_order_relaxed) != now_ms;
+  }
   LogPlacement& log_placement() { return log_placement_; }
   MetaRequests& meta_requests() { return meta_requests_; }
   SharedNames& names() { return names_; }
@@ -133,6 +137,7 @@ class Directory {
   IdsByShard ids_;
   std::atomic<unsigned> cleanly_closed_{0};
   std::atomic<unsigned> closed_logs_{0};
+  std::atomic<int64_t> parallel_write_ms_{0};
   LogPlacement log_placement_;
   MetaRequests meta_requests_;
   SharedNames names_;

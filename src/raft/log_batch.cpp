@@ -14,7 +14,8 @@ constexpr uint64_t kStateVersion = 1;
 
 enum BatchForm : uint8_t { kPlainBatch, kSealedBatch };
 // The byte of the form has the overlap in bits that earlier releases refuse.
-constexpr uint64_t kOverlapUnit = 256 / kBatchesInFlightMax;
+constexpr uint64_t kOverlapUnit = 64;
+static_assert(kBatchesInFlightMax * kOverlapUnit <= 256);
 
 std::string ContextOf(const BatchPlace& place) {
   std::string context = "raft";

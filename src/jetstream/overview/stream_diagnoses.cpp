@@ -241,8 +241,7 @@ void DiagnoseSyncs(EngineContext& engine, std::vector<metrics::Diagnosis>& out) 
            "most " +
            std::to_string((1'000'000 + sync_us - 1) / sync_us) + " messages a second here.",
        std::string("Publish with several messages in flight, which share a sync, or use a disk "
-                   "with a lower "
-                   "latency.") +
+                   "with a lower latency.") +
            (engine.cluster == nullptr || engine.settings.options.parallel_writes
                 ? ""
                 : " If the volume takes several writes at once, try jetstream.parallel_writes.")});

@@ -38,24 +38,27 @@ void RaftHost::Reset(const Membership& membership) {
 }
 
 // So all shards together add at most 1,000 writes a second, and fewer when a volume throttles.
-bool RaftHost::IsOverlapDue() {
+bool RaftHost::ClaimOverlap() {
   if (engine_.closes || !node_->MayOverlap() ||
       engine_.host.SyncMicroseconds() < store::SyncMeter::kSlowUs)
     return false;
   const uint64_t now = engine_.timers.now();
-  if (now < overlaps_from_ms_) engine_.timers.Arm(overlap_timer_, overlaps_from_ms_ - now);
-  return now >= overlaps_from_ms_;
+  // The timers of two shards do not show the same time.
+  if (now >= overlaps_from_ms_ &&
+      engine_.directory.ClaimParallelWrite(engine_.host.Now() / 1'000'000))
+    return true;
+  engine_.timers.Arm(overlap_timer_, std::max(overlaps_from_ms_, now + 1) - now);
+  return false;
 }
 
 void RaftHost::Work() {
   if (std::exchange(wants_flush_, false)) node_->Flush();
   node_->AllowOverlap(engine_.settings.options.parallel_writes);
-  if (is_idle() ? !wants_write_ : !IsOverlapDue()) return;
+  if (is_idle() ? !wants_write_ : !ClaimOverlap()) return;
   wants_write_ = false;
   overlaps_from_ms_ =
       engine_.timers.now() +
-      std::max<uint64_t>(engine_.directory.shards(),
-                         engine_.host.SyncMicroseconds() / 1000 / raft::kBatchesInFlightMax);
+      std::max<uint64_t>(1, engine_.host.SyncMicroseconds() / 1000 / raft::kBatchesInFlightMax);
   writer_.Start(this, [this] {
     node_->Write();
     ReportFailure();

@@ -49,7 +49,7 @@ class RaftHost final : private raft::Surroundings {
     engine_.host.WantWork();
   }
 
-  bool IsOverlapDue();
+  bool ClaimOverlap();
   void ReportFailure();
 
   Cluster& cluster_;
