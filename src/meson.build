@@ -15,6 +15,7 @@ subdir('cluster')
 subdir('subject')
 subdir('io')
 subdir('host')
+subdir('bucket')
 subdir('auth')
 subdir('accounts')
 subdir('leaf')
@@ -25,7 +26,7 @@ subdir('ops')
 subdir('monitor')
 
 # Folders that are cold throughout. As one block they instantiate the templates that they share only once.
-management_needs = [auth_dep, base_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
+management_needs = [auth_dep, base_dep, bucket_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
 management_lib = static_library('management',
   accounts_sources, cluster_sources, config_sources, gateway_sources, host_sources, leaf_sources, monitor_sources,
   ops_sources, resolver_sources, handover_process_sources,

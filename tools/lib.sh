@@ -9,7 +9,7 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck disable=SC2034  # used by the scripts that source this file
 BUILD_PACKAGES=(ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
   libabsl-dev libbenchmark-dev libboost-context-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libisal-dev
-  libmimalloc-dev libmnl-dev libsnappy-dev libsodium-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
+  libcurl4-openssl-dev libmimalloc-dev libmnl-dev libsnappy-dev libsodium-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
 BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail/fcontext.hpp CLI11 crypt.h libisal

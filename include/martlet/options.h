@@ -185,6 +185,17 @@ enum class StoreCipher : uint8_t { kChaCha, kAes };
 /// Within what the name of a stream is unique. kDefault is kCluster, with a warning about gateways.
 enum class JetStreamScope : uint8_t { kDefault, kCluster, kSupercluster };
 
+/// The block `jetstream.offload`. The comment of each member names its key.
+struct OffloadOptions {
+  std::string url;               // url; empty: nothing is offloaded
+  std::string endpoint;          // endpoint; empty: that of AWS
+  std::string region;            // region; empty: AWS_REGION, or us-east-1
+  std::string credentials_file;  // credentials_file; empty: as AWS's tools find them
+  std::string ca_file;           // ca_file; empty: AWS_CA_BUNDLE, or the system's authorities
+  int64_t cache_bytes = int64_t{128} << 20;  // cache
+  friend bool operator==(const OffloadOptions&, const OffloadOptions&) = default;
+};
+
 /// The block `jetstream`. The comment of each member names its key.
 struct JetStreamOptions {
   bool enabled = false;           // enabled
@@ -217,6 +228,7 @@ struct JetStreamOptions {
   // With gateways.
   JetStreamScope scope = JetStreamScope::kDefault;  // scope
   bool parallel_writes = false;  // parallel_writes: a member keeps several synced writes in flight
+  OffloadOptions offload = {};   // offload
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 

@@ -32,6 +32,14 @@ int PinThisThread(const std::vector<int>& cpus) { return CpuMask(cpus).Apply(); 
 
 void NameThisThread(const char* name) { ::pthread_setname_np(::pthread_self(), name); }
 
+void LowerThreadPriority() {
+  constexpr int kNice = 10;
+  // It may have inherited a real-time policy. This one also never preempts when it wakes.
+  const sched_param none = {};
+  (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &none);
+  (void)::setpriority(PRIO_PROCESS, 0, kNice);  // Linux has one for each thread
+}
+
 uint64_t InvoluntarySwitches() {
   rusage usage{};
   ::getrusage(RUSAGE_THREAD, &usage);

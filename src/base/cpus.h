@@ -21,6 +21,9 @@ int PinThisThread(const std::vector<int>& cpus);
 /// Names the calling thread for top and perf; 15 characters at most.
 void NameThisThread(const char* name);
 
+/// Lets other threads go first, without starving the calling one.
+void LowerThreadPriority();
+
 /// How often the kernel has taken the CPU from the calling thread for another one.
 uint64_t InvoluntarySwitches();
 

@@ -45,6 +45,11 @@ void ReadSize(const Entry& entry, JetStream& block) {
 constexpr std::string_view kMaxMemStore = "max_mem_store";
 constexpr std::string_view kMaxFileStore = "max_file_store";
 
+void ReadOffloadCache(const Entry& entry, OffloadOptions& block) {
+  if (const std::string wrong = WrongSize(entry.value, block.cache_bytes); !wrong.empty())
+    entry.Error("cache " + wrong);
+}
+
 void CheckOwnSize(const Entry& entry, JetStream&) {
   int64_t size = 0;
   const std::string wrong = WrongSize(entry.value, size);
@@ -140,11 +145,11 @@ void ReadDuplicateWindow(const Entry& entry, JetStream& block) {
   block.max_duplicate_window = PlainDuration(entry);
 }
 
-template <size_t kCount>
-void CheckInner(const Entry& entry, JetStream& block, const Key<JetStream> (&keys)[kCount],
+template <class Block, size_t kCount>
+void CheckInner(const Entry& entry, Block& block, const Key<Block> (&keys)[kCount],
                 std::string_view what) {
   if (const Map* map = entry.value.map()) {
-    return ReadBlock<JetStream>(keys, *map, block, entry.reading);
+    return ReadBlock<Block>(keys, *map, block, entry.reading);
   }
   entry.Error("Expected a map to define " + std::string(what) + ", got " +
               std::string(entry.value.type_name()));
@@ -177,6 +182,12 @@ template <auto kMember>
 std::string ShowJetStream(const Options& options) {
   const JetStream own = options.jetstream.enabled ? options.jetstream : JetStream();
   return show::Text(own.*kMember);
+}
+std::string ShowOffload(const Options& options) {
+  const OffloadOptions& own = options.jetstream.offload;
+  if (!options.jetstream.enabled || own.url.empty()) return {};
+  return own.url + "," + own.endpoint + "," + own.region + "," + own.credentials_file + "," +
+         own.ca_file + "," + std::to_string(own.cache_bytes);
 }
 template <std::string JetStream::*kMember>
 std::string ShowKey(const Options& options) {
@@ -213,6 +224,25 @@ constexpr Key<JetStream> kServerLimitKeys[] = {
 };
 void ReadServerLimits(const Entry& entry, JetStream& block) {
   CheckInner(entry, block, kServerLimitKeys, "JetStreamLimits");
+}
+
+constexpr Key<OffloadOptions> kOffloadKeys[] = {
+    {{"url"}, "string", "", kRestart, &Read<&OffloadOptions::url>,
+     "s3://BUCKET/PREFIX, or file:///DIRECTORY"},
+    {{"endpoint"}, "string", "that of AWS", kRestart, &Read<&OffloadOptions::endpoint>,
+     "URL of another service with the API of S3"},
+    {{"region"}, "string", "AWS_REGION, or us-east-1", kRestart, &Read<&OffloadOptions::region>,
+     "Region of the bucket"},
+    {{"credentials_file"}, "string", "AWS's variables, or its usual file", kRestart,
+     &Read<&OffloadOptions::credentials_file>, "File with the keys; it is read for each request"},
+    {{"ca_file"}, "string", "AWS_CA_BUNDLE, or the system's", kRestart, &Read<&OffloadOptions::ca_file>,
+     "Authorities for the endpoint's certificate"},
+    {{"cache"}, "size", "128MB", kRestart, &ReadOffloadCache,
+     "Memory for fetched messages, up to a sixth of the memory limit"},
+};
+void ReadOffload(const Entry& entry, JetStream& block) {
+  CheckInner(entry, block.offload, kOffloadKeys, "offload");
+  if (entry.value.map() != nullptr && block.offload.url.empty()) entry.Error("offload requires a url");
 }
 
 constexpr Key<JetStream> kTpmKeys[] = {
@@ -278,6 +308,8 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
      "In a cluster: up to four synced writes are in flight on a slow volume (Martlet only)",
      {kLast, "JetStreamParallelWrites", &ShowJetStream<&JetStream::parallel_writes>,
       "JetStream parallel_writes = %"}},
+    {{"offload"}, "map", "", kRestart, &ReadOffload, "Object storage for old messages (Martlet only)",
+     {kLast, "JetStreamOffload", &ShowOffload}},
     {{"scope"}, "cluster or supercluster", "cluster", kRestart, &ReadScope,
      "With gateways: whether each cluster has its own streams, or all share their names (Martlet only)",
      {kLast, "JetStreamScope", &ShowJetStream<&JetStream::scope>}},
@@ -404,6 +436,7 @@ void AppendJetStreamKeys(std::vector<KeyInfo>& out) {
   AppendKeys<JetStream>("jetstream", kJetStreamKeys, out);
   AppendKeys<JetStream>("jetstream.limits", kServerLimitKeys, out);
   AppendKeys<JetStream>("jetstream.limits.batch", kBatchKeys, out);
+  AppendKeys<OffloadOptions>("jetstream.offload", kOffloadKeys, out);
 }
 
 void ReadJetStream(const Entry& entry, Config& config) {

@@ -12,6 +12,7 @@
 #include "base/ascii.h"
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "bucket/location.h"
 #include "config/credentials.h"
 #include "config/gateway_rules.h"
 #include "config/keys.h"
@@ -46,6 +47,10 @@ std::string CheckJetStream(const Options& options) {
   if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
   if (options.jetstream.enabled && options.jetstream.parallel_writes && options.cluster.port == 0)
     return "jetstream parallel_writes requires a cluster: remove it on a single server";
+  if (options.jetstream.offload != OffloadOptions()) {
+    const auto location = bucket::ParseLocation(options.jetstream.offload);
+    if (!location.ok()) return std::string(location.status().message());
+  }
   // The reference starts, and writes plain text where somebody wants encryption.
   if (options.jetstream.enabled && options.jetstream.key.empty() &&
       !options.jetstream.previous_key.empty()) {

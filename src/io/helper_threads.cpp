@@ -40,6 +40,8 @@ void HelperThreads::RunCompletions() {
   for (Job* const job : done) job->Complete();
 }
 
+void HelperThreads::WakeLoop() const { WakeByEvent(waker_.event_fd); }
+
 void HelperThreads::Serve() {
   base::NameThisThread("disk");
   for (;;) {
@@ -54,7 +56,7 @@ void HelperThreads::Serve() {
     done_.push_back(job);
     const bool woken = has_done_.exchange(true, std::memory_order_release);
     lock.unlock();
-    if (!woken) WakeByEvent(waker_.event_fd);
+    if (!woken) WakeLoop();
   }
 }
 

@@ -41,6 +41,8 @@ class HelperThreads {
   /// Borrows the job until it is complete. False: there is no thread, and none can be started.
   bool Start(Job& job);
   void RunCompletions();
+  /// From any thread.
+  void WakeLoop() const;
 
  private:
   void Serve();

@@ -6,6 +6,7 @@
 #include "jetstream/advisory.h"
 #include "jetstream/consumer/queue_admission.h"
 #include "jetstream/consumer/queue_settings.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/lost_streams.h"
 #include "jetstream/supercluster/requests.h"
@@ -51,7 +52,8 @@ bool Account::ExceedsServer(const AccountLimits& limits, const TierLimits* tiers
     for (const auto& [name, tier] : *tiers) add(tier);
   }
   const JetStreamOptions& server = engine_.settings.options;
-  return memory > server.max_memory_bytes || store > server.max_store_bytes;
+  return memory > server.max_memory_bytes ||
+         (store > server.max_store_bytes && server.offload.url.empty());
 }
 
 void Account::Enable(const AccountLimits& limits, const TierLimits* tiers) {
@@ -226,6 +228,7 @@ std::string Account::Restore(Context& context, StreamRecord record,
   Stream& stream = Add(context, std::move(record.config), std::move(files), record.created_ns,
                        in_memory ? kept.log : nullptr);
   stream.storage().positions().Restore(kept.sources);
+  stream.storage().SetOffload(std::move(record.offload));
   std::string error = in_memory ? stream.TakeOver(kept.consumers, kept.ids_up_to)
                                 : stream.Load(kept.consumers, kept.ids_up_to);
   if (found != nullptr && error.empty()) {
@@ -251,6 +254,7 @@ ApiError Account::CheckRestore(StreamConfig& config) const {
   config.move.reset();
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
+  if (ApiError error = engine_.offload->Admit(config, nullptr)) return error;
   if (config.replicas > 1 && engine_.cluster == nullptr) return NotClustered();
   const auto assigned =
       engine_.cluster == nullptr ? nullptr : engine_.cluster->state().Find({name_, config.name});
@@ -333,7 +337,10 @@ ApiError Account::Delete(std::string_view name) {
   const std::optional<OfflineStream> offline = engine_.directory.offline().Find(name_, name);
   if (!offline) return StreamNotFound();
   if (offline->name != name) return CheckOnline(name);
-  if (!StreamFiles(*engine_.disk, offline->id).Remove()) return failed();
+  StreamFiles files(*engine_.disk, offline->id);
+  const OffloadState offloaded(files.Load().value_or(StreamRecord()).offload);
+  if (!engine_.offload->remover.AddAround(offloaded, files.id(), [&] { return files.Remove(); }))
+    return failed();
   engine_.directory.offline().Remove(offline->id);
   AnnounceStream(*this, offline->name);
   return {};

@@ -30,6 +30,7 @@ class RecentIds;
 class Replica;
 struct SharedReads;
 class Stream;
+class StreamOffload;
 
 /// Work for many turns, of which it does a piece in each.
 class Task {
@@ -80,6 +81,7 @@ struct Context {
   Stream* stream = nullptr;
   Replica* replica = nullptr;  // in a cluster; the stream is there while this leads
   std::vector<std::unique_ptr<Task>> tasks;
+  std::shared_ptr<StreamOffload> offload;  // null unless it uses a bucket
 
   WorkList<Consumer> ready;                // that may have something to deliver
   WorkList<Consumer> idle_consumers;       // whose inactive threshold may have passed

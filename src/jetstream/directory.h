@@ -109,8 +109,9 @@ class Directory {
   std::atomic<size_t> accounts{0};  // with JetStream
   std::atomic<unsigned> loaded_shards{0};
   std::atomic<int64_t> closed_streams{0};
-  std::atomic<bool> told_streams{false};  // the cluster knows that there are some
-  // Open ones, of all streams.
+  std::atomic<bool> told_streams{false};      // the cluster knows that there are some
+  std::atomic<bool> closed_offloaded{false};  // a stream that needs store format 9
+                                              // Open ones, of all streams.
   std::atomic<size_t> atomic_batches{0};
   std::atomic<size_t> fast_batches{0};
 

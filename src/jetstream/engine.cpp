@@ -6,6 +6,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/sources/source_rules.h"
@@ -249,6 +250,8 @@ void Engine::Load() {
   if (supercluster_ != nullptr) supercluster_->ReviewAll();
   if (context_.disk != nullptr) loader_.LoadAll();
   loader_.LoadKept();
+  if (context_.shard == 0 && context_.disk != nullptr && !settings().options.offload.url.empty())
+    context_.offload->remover.Resume();
   context_.is_loading = false;
   ++context_.directory.loaded_shards;
   cluster_ != nullptr ? cluster_->OnLoaded() : WantReplicas();
@@ -529,13 +532,14 @@ void Engine::Close() {
 
 void Engine::CloseJournal() {
   if (context_.disk == nullptr) return;
-  if (cluster_ != nullptr) cluster_->raft().CloseLog();
+  if (cluster_ != nullptr) closed_cleanly_ &= cluster_->raft().CloseLog();
   Directory& directory = context_.directory;
   const bool cleanly = keeper_.Close() && closed_cleanly_;
   // No checkpoint ends with changes now, so earlier releases can open the store again.
   if (!context_.is_held && directory.NoteClosed(cleanly) && directory.closed_streams == 0 &&
       directory.offline().size() == 0) {
     (void)store::LowerFormat(*context_.disk);
+    if (!directory.closed_offloaded) (void)store::LowerFormatAfterRecall(*context_.disk);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/sources/external_origin.h"
 #include "jetstream/strands.h"
 #include "store/store_format.h"
@@ -22,6 +23,7 @@ EngineContext::EngineContext(Host& its_host, base::TimerWheel& its_timers, store
       settings(std::move(its_settings)),
       cache(its_timers, settings.cache_bytes / directory.shards()) {
   if (disk != nullptr) journal.emplace(*disk, random.Next(), settings.journal_file_bytes, shard);
+  offload = std::make_shared<ShardOffload>(*this);
 }
 
 void EngineContext::Post(unsigned to, Directory::Call call) {

@@ -41,6 +41,7 @@ class ExternalOrigin;
 class JournalKeeper;
 class KeptMemory;
 class MoveRelay;
+class ShardOffload;
 class SharedSubjects;
 class Strand;
 class Strands;
@@ -76,6 +77,8 @@ struct EngineContext {
       std::make_shared<store::SubjectPool::Discarded>();
   std::optional<store::Journal> journal;  // with a disk
   std::string disk_failure;               // why the disk refuses writes; empty: it takes them
+
+  std::shared_ptr<ShardOffload> offload;  // never null
 
   // Parts of the engine, which sets them.
   Strands* strands = nullptr;

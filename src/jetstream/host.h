@@ -101,6 +101,8 @@ class Host {
   virtual void WantWork() = 0;
   /// The same for the engine of another stream shard.
   virtual void WakeShard(unsigned shard) = 0;
+  /// Any thread may call it, after Directory::Post() to this shard.
+  virtual void WakeFromThread() {}
   /// Stops reading from a client, until as many calls of Resume().
   virtual void Pause(const Sender& sender) = 0;
   virtual void Resume(const Sender& sender) = 0;

@@ -24,7 +24,9 @@ void WriteOwnServer(const Settings& settings, json::Writer& json) {
 class LocalStreams final : public StreamRegistry {
  public:
   bool places_streams() const override { return false; }
-  std::string ServersWithoutQueues(const EngineContext&) const override { return {}; }
+  std::string ServersWithout(const EngineContext&, bool ServerRecord::*) const override {
+    return {};
+  }
 
   void Create(const ApiRequest& request, StreamConfig config, bool pedantic,
               ApiAnswer& answer) const override {

@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/headers.h"
+#include "jetstream/stream/stream_config.h"
 #include "proto/trace_headers.h"
 
 namespace martlet::jetstream {
@@ -33,7 +34,7 @@ std::string CheckOwnKeys(const Metadata& metadata, std::initializer_list<std::st
         (stored != nullptr && stored->contains(key)))
       continue;
     std::string text = "unknown metadata key " + base::GoQuote(key.substr(0, kQuotedBytesMax));
-    if (known.size() == 0) return text + " for a stream";
+    if (*known.begin() == kOffloadAfterKey) text += " for a stream";
     std::string_view separator = "; there are ";
     for (const std::string_view name : known) text.append(std::exchange(separator, ", ")) += name;
     return text;

@@ -2,6 +2,7 @@
 
 #include "jetstream/api_error.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream.h"
@@ -31,6 +32,7 @@ void Strand::SetReplica(std::unique_ptr<Replica> its_replica) {
   own_replica_ = std::move(its_replica);
   replica = own_replica_.get();
   commits = replica != nullptr ? static_cast<CommitPath*>(replica) : &committer_;
+  if (offload != nullptr && replica != nullptr) offload->CountUsage();
 }
 
 void Strand::DropReplica() { SetReplica(nullptr); }
@@ -241,6 +243,7 @@ void Strand::Turn() {
   if (stream != nullptr) stream->ContinueWork();
   commits->EndInput(AwaitsCommit());
   wants_work_ = false;
+  if (offload != nullptr) offload->Continue();
   if (delivers) Deliver();
   const bool tasks_go_on = ContinueTasks();
   if (serves && !is_hidden()) followers_.Serve();
@@ -248,6 +251,7 @@ void Strand::Turn() {
   const bool serves_survey = wants_first_time;
   if (stream != nullptr) stream->EndTurn();
   commits->EndTurn();
+  if (offload != nullptr && !offload->EndTurn()) offload.reset();
   outbox.Close();
   if (serves_survey) {
     wants_first_time = false;
@@ -256,7 +260,9 @@ void Strand::Turn() {
   if (on_closed_) {
     tasks.clear();
     closed_ = true;
-    std::exchange(on_closed_, nullptr)(commits->Close());
+    const bool cleanly = commits->Close();
+    if (offload != nullptr && offload->needs_format()) engine.directory.closed_offloaded = true;
+    std::exchange(on_closed_, nullptr)(cleanly);
   }
   EndTurn(tasks_go_on);
 }
@@ -283,7 +289,8 @@ bool Strand::is_hidden() const { return stream != nullptr && stream->config().is
 
 bool Strand::is_unused() {
   return !in_turn_ && !runnable_.linked() && stream == nullptr && replica == nullptr && !stays_ &&
-         tasks.empty() && followers_.empty() && !closed_ && !committer_.has_pending();
+         tasks.empty() && followers_.empty() && offload == nullptr && !closed_ &&
+         !committer_.has_pending();
 }
 
 }  // namespace martlet::jetstream

@@ -24,6 +24,7 @@ inline constexpr std::string_view kHealthStrand = " health";
 inline constexpr std::string_view kJournalStrand = " journal";
 inline constexpr std::string_view kLoaderStrand = " loader";
 inline constexpr std::string_view kDiskRoomStrand = " disk room";
+inline constexpr std::string_view kOffloadStrand = " offload";
 inline constexpr std::string_view kMetaStrand = " meta";
 
 /// Owns the strands and their fibers.

@@ -107,13 +107,15 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   }
   const int64_t wanted =
       std::max<int64_t>(ReservedBy(&config) - ReservedBy(before), before == nullptr ? 1 : 0);
+  const int64_t wanted_here = std::max<int64_t>(ReservedHereBy(&config) - ReservedHereBy(before),
+                                                before == nullptr ? 1 : 0);
   const int64_t kept = joins ? 0 : std::max<int64_t>(before->max_bytes, 0);
   const int64_t wanted_of_own =
       limits.is_tiered
           ? std::max<int64_t>(std::max<int64_t>(config.max_bytes, 0) - kept, joins ? 1 : 0)
           : wanted;
   // A stream may shrink, also after a limit was lowered.
-  if (wanted == 0 && wanted_of_own == 0) return {};
+  if (wanted_here == 0 && wanted_of_own == 0) return {};
   const bool memory = config.storage == Storage::kMemory;
   const auto reserved = memory ? &Totals::reserved_memory : &Totals::reserved_store;
   const int64_t own_max = memory ? own.max_memory_bytes : own.max_store_bytes;
@@ -121,7 +123,7 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   const Totals::Number& of_tier = memory ? tier.reserved_memory : tier.reserved_store;
   const int64_t own_reserved = limits.is_tiered ? of_tier : totals_.*reserved;
   if ((own_max < 0 || CanReserve(wanted_of_own, own_reserved, own_max)) &&
-      CanReserve(wanted, server_.*reserved, all_max)) {
+      CanReserve(wanted_here, server_.*reserved, all_max)) {
     return {};
   }
   return memory ? ApiError{10028, "insufficient memory resources available", 500}
@@ -164,17 +166,21 @@ void StreamCatalog::Count(const Entry& entry, int64_t sign) {
   }
   int64_t bytes = 0;
   int64_t single_bytes = 0;
+  int64_t bytes_here = 0;
   bool memory = false;
   for (const StreamConfig* const config : {entry.listed.config.get(), entry.claimed.get()}) {
     if (config == nullptr) continue;
     bytes = std::max(bytes, ReservedBy(config));
+    bytes_here = std::max(bytes_here, ReservedHereBy(config));
     single_bytes = std::max(single_bytes, config->max_bytes);
     memory = config->storage == Storage::kMemory;
     for (const std::string& subject : config->subjects) {
       sign > 0 ? by_subject_.Add(subject, config) : by_subject_.Remove(subject, config);
     }
   }
-  Add(memory ? &Totals::reserved_memory : &Totals::reserved_store, sign * bytes);
+  const auto reserved = memory ? &Totals::reserved_memory : &Totals::reserved_store;
+  totals_.*reserved += sign * bytes;
+  server_.*reserved += sign * bytes_here;
   const StreamConfig* const latest = (entry.claimed ? entry.claimed : entry.listed.config).get();
   if (latest == nullptr) return;
   TierTotals& tier = tiers_[TierOf(latest->replicas)];

@@ -86,6 +86,9 @@ class StreamCatalog {
 
   ApiError CheckRoomLocked(const StreamConfig& config, const Limits& limits) const;
   int64_t ReservedBy(const StreamConfig* config) const;
+  int64_t ReservedHereBy(const StreamConfig* config) const {
+    return config != nullptr && config->offloads() ? 0 : ReservedBy(config);
+  }
   bool Overlaps(const StreamConfig& config) const;
   template <class Edit>
   void Change(const std::string& name, Edit edit);

@@ -20,6 +20,7 @@ struct EngineContext;
 struct PlannedStream;
 struct Report;
 struct ReportRequest;
+struct ServerRecord;
 struct StreamConfig;
 namespace note {
 struct AccountUsage;
@@ -58,8 +59,9 @@ class StreamRegistry {
   virtual std::vector<std::string> CheckCapacity(
       const Account& account, const std::vector<PlannedStream>& streams) const = 0;
   virtual note::AccountUsage Usage(const Account& account) const = 0;
-  /// The names of the servers that lack order per key and dead letters, with commas.
-  virtual std::string ServersWithoutQueues(const EngineContext& engine) const = 0;
+  /// The names of the servers that lack a feature, with commas.
+  virtual std::string ServersWithout(const EngineContext& engine,
+                                     bool ServerRecord::*feature) const = 0;
   /// The elements of a list of streams; nothing for one that has not answered.
   virtual std::vector<std::optional<std::string>> Describe(
       Context& asker, const Account& account, const std::vector<std::string>& names) const = 0;

@@ -24,10 +24,12 @@ struct Totals {
   using Number = std::atomic<int64_t>;
   static constexpr int64_t kUncountedBytesMax = 16 << 10;
 
-  Usage usage() const { return {memory, store, reserved_memory, reserved_store}; }
+  int64_t local_store() const { return std::max<int64_t>(store - offloaded, 0); }
+  Usage usage() const { return {memory, local_store(), reserved_memory, reserved_store}; }
 
   Number memory{0};
   Number store{0};
+  Number offloaded{0};  // of that; only for the server, whose limit is that of its disk
   Number reserved_memory{0};
   Number reserved_store{0};
   Number streams{0};

@@ -49,7 +49,7 @@ class EntryMatcher {
 
   void AddMessage(uint64_t offset, const StoredMessage& message) {
     if (message.sequence < block_.first || message.sequence > last_) return;
-    const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
+    const size_t bytes = RecordBytes(message);
     Add(LogEntry::Of(block_.first, offset, bytes, message), SourceOf(message.subject));
   }
 
@@ -218,7 +218,7 @@ std::optional<LogEntry> ReadEntry(BlockFiles& files, const LogBlock& block, uint
   if (id == 0) return std::nullopt;
   LogEntry entry =
       LogEntry::Of(block.first, begin + static_cast<uint64_t>(found.data() - text.data()),
-                   RecordBytes(message.subject, message.headers, message.body), message);
+                   RecordBytes(message), message);
   entry.subject |= id << 1U;
   return entry;
 }

@@ -164,7 +164,7 @@ bool BlockFiles::Link(uint64_t block, const std::string& path) {
 }
 
 bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, bool urgent) {
-  if (new_names_ && !SyncNames()) return false;
+  if ((new_names_ || block <= replaced_up_to_) && !SyncNames()) return false;
   journal_->Add(PathOf(block), offset, bytes, urgent);
   return true;
 }
@@ -172,7 +172,9 @@ bool BlockFiles::Stage(uint64_t block, uint64_t offset, std::string_view bytes, 
 bool BlockFiles::StageIn(BackgroundCommit& commit, uint64_t block, uint64_t offset,
                          std::string_view bytes, bool urgent) const {
   std::string path = PathOf(block);
-  if (new_names_ || !journal_->late_writes().Takes(path, offset, bytes.size())) return false;
+  if (new_names_ || block <= replaced_up_to_ ||
+      !journal_->late_writes().Takes(path, offset, bytes.size()))
+    return false;
   commit.Add(std::move(path), offset, bytes, urgent);
   return true;
 }
@@ -198,6 +200,7 @@ bool BlockFiles::SyncOne(uint64_t block) {
 
 bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, bool lasting) {
   if (block == read_block_ && offset < read_offset_ + read_.size()) read_block_ = 0;
+  new_names_ |= block <= replaced_up_to_;
   Open& open = open_[block];
   if (open.file == nullptr) open.file = disk_.Open(PathOf(block), Disk::Mode::kExisting);
   if (open.file == nullptr && disk_.IsMissing(PathOf(block))) {
@@ -218,6 +221,7 @@ bool BlockFiles::Write(uint64_t block, uint64_t offset, std::string_view bytes, 
 
 bool BlockFiles::SyncNames() {
   new_names_ = !disk_.SyncDirectory(directory_);
+  if (!new_names_) replaced_up_to_ = 0;
   return !new_names_;
 }
 
@@ -229,7 +233,7 @@ void BlockFiles::NoteUnsynced(uint64_t block, const Open& open, bool sync_has_fa
 void BlockFiles::InheritUnsynced(const BlockFiles& before) {
   unsynced_.insert(before.unsynced_.begin(), before.unsynced_.end());
   for (const auto& [block, open] : before.open_) NoteUnsynced(block, open);
-  new_names_ |= before.new_names_;
+  new_names_ |= before.new_names_ || before.replaced_up_to_ != 0;
 }
 
 bool BlockFiles::ReopenUnsynced() {
@@ -284,14 +288,29 @@ bool BlockFiles::Replace(uint64_t block, std::string_view text) {
   const std::string path = PathOf(block);
   const std::string unfinished = path + std::string(kUnfinished);
   if (!disk_.Remove(SummaryPathOf(block))) return false;
-  const std::unique_ptr<File> file = disk_.Open(unfinished, Disk::Mode::kNew);
-  if (file == nullptr || !file->Write(0, text) || !file->Sync() || !Release(block) ||
-      !disk_.Rename(unfinished, path)) {
+  if (!WriteDraft(disk_, unfinished, text) || !Release(block) || !disk_.Rename(unfinished, path)) {
     disk_.Remove(unfinished);
     return false;
   }
   Close(block);
   (void)SyncNames();  // or else before the next change counts
+  return true;
+}
+
+std::string BlockFiles::DraftPath(uint64_t number) const { return PathOf(number, kUnfinished); }
+
+bool BlockFiles::WriteDraft(Disk& disk, const std::string& path, std::string_view text) {
+  const std::unique_ptr<File> file = disk.Open(path, Disk::Mode::kNew);
+  return file != nullptr && file->Write(0, text) && file->Sync();
+}
+
+bool BlockFiles::InstallDraft(uint64_t block, uint64_t number, bool is_durable) {
+  if (!disk_.Remove(SummaryPathOf(block)) || !Release(block) ||
+      !disk_.Rename(DraftPath(number), PathOf(block)))
+    return false;
+  Close(block);
+  replaced_up_to_ = std::max(replaced_up_to_, block);
+  if (!is_durable) (void)SyncNames();  // or else before the next change counts
   return true;
 }
 

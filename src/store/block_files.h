@@ -49,6 +49,7 @@ class BlockFiles {
   void LeaveJournal() { journal_ = nullptr; }
   bool has_journal() const { return journal_ != nullptr; }
 
+  std::string PathOf(uint64_t block) const;
   /// The seed of all checksums in the log.
   uint32_t seed() const { return seed_; }
   /// Null if the store is not encrypted.
@@ -112,6 +113,11 @@ class BlockFiles {
   void InheritUnsynced(const BlockFiles& before);
   /// Replaces the contents atomically and syncs them.
   bool Replace(uint64_t block, std::string_view text);
+  /// Replace() in two steps, of which another fiber may take the first. `number` is unique.
+  std::string DraftPath(uint64_t number) const;
+  static bool WriteDraft(Disk& disk, const std::string& path, std::string_view text);
+  /// If the old file is durable, a crash may bring it back until the block's next change counts.
+  bool InstallDraft(uint64_t block, uint64_t number, bool is_durable);
   bool Remove(uint64_t block);
   /// The same, but no file has its bytes when this returns, which takes longer.
   bool Erase(uint64_t block);
@@ -139,7 +145,6 @@ class BlockFiles {
   };
 
   std::string PathOf(uint64_t block, std::string_view suffix) const;
-  std::string PathOf(uint64_t block) const;
   std::string SummaryPathOf(uint64_t block) const;
   bool Release(uint64_t block);
   void Close(uint64_t block);
@@ -156,6 +161,7 @@ class BlockFiles {
   Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;      // written to since the last Sync(), and the last one
   std::map<uint64_t, bool> unsynced_;  // left for the next Sync(); true: one has failed
+  uint64_t replaced_up_to_ = 0;        // the last block whose new file has no durable name
   bool new_names_ = false;
   bool allows_frames_ = false;
 

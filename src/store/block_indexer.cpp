@@ -20,6 +20,9 @@ constexpr size_t kBlockBytesForIndexByte = 8;
 
 // Not worth it where messages are hardly larger than what is told of them.
 void BlockIndexer::Summarize(LogBlock& block, bool for_row) {
+  // Stubs are hardly larger than their summary.
+  block.is_summarized |= block.has_stubs;
+  if (block.has_stubs) return;
   const uint64_t last_sequence = blocks_[blocks_.BlockOf(block.first) + 1].first - 1;
   std::string begin = std::exchange(block.first_mark, {});
   if (block.damaged || block.cold != nullptr ||
@@ -102,6 +105,12 @@ void BlockIndexer::FindOutdated(bool idle) {
   }
 }
 
+void BlockIndexer::IndexNow(LogBlock& block, bool writes) {
+  block.has_marks = false;
+  Summarize(block);
+  if (IsOld(blocks_.BlockOf(block.first)) && IsWorthPaging()) Index(block, writes);
+}
+
 void BlockIndexer::IndexOutdated() {
   if (outdated_.empty()) return;
   const size_t at = blocks_.BlockOf(outdated_.extract(outdated_.begin()).value());
@@ -131,7 +140,8 @@ void BlockIndexer::Save(LogBlock& block, BlockRow& row) {
   const uint64_t small_bytes = std::min<uint64_t>(block.live_bytes / 4, 1024);
   row.deadline_ns = index_.DeadlineOf(block);
   std::string text = row.Write();
-  if (text.size() > std::max(block.written / kBlockBytesForIndexByte, small_bytes)) return;
+  const uint64_t block_bytes = block.has_stubs ? block.live_bytes : block.written;
+  if (text.size() > std::max(block_bytes / kBlockBytesForIndexByte, small_bytes)) return;
   // New blocks are stopped by a full disk, but the first start indexes a whole store.
   if (!block.is_summarized && !HasRoomForEachBlock(text.size())) return;
   const bool lacks_summary = !block.is_summarized && block.summary_checksum == 0;

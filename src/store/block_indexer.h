@@ -41,6 +41,8 @@ class BlockIndexer {
   }
   bool has_outdated() const { return !outdated_.empty() || sections_.is_urgent(); }
   void IndexOutdated();
+  /// For a full block whose new file is durable.
+  void IndexNow(LogBlock& block, bool writes);
 
  private:
   bool IsWorthPaging() const;

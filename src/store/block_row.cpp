@@ -39,7 +39,9 @@ class RowReader : private VarintReader {
     row.saved_bytes = static_cast<int64_t>(Take());
     row.messages = Take32();
     row.summary_checksum = Take32();
-    row.packed = Take(1) != 0;
+    const uint64_t form = Take(2);
+    row.packed = form != 0;
+    row.has_stubs = form == 2;
     ReadCold(row.cold);
     if (!is_valid() || row.messages == 0 || row.cold.live.CountFrom(0) != row.messages)
       return false;
@@ -99,6 +101,7 @@ BlockRow BlockRow::WithoutParts(const LogBlock& block, size_t block_bytes) {
           .messages = block.messages,
           .summary_checksum = block.summary_checksum,
           .packed = block.packed,
+          .has_stubs = block.has_stubs,
           .cold = block.cold != nullptr ? *block.cold : DescribeCold(block, block_bytes),
           .parts = {},
           .sequences = {}};
@@ -142,8 +145,8 @@ std::string BlockRow::Write() const {
   const auto put = [&](std::initializer_list<uint64_t> numbers) {
     for (const uint64_t number : numbers) base::AppendUvarint(number, text);
   };
-  put({written, live_bytes, static_cast<uint64_t>(saved_bytes), messages, summary_checksum, packed,
-       cold.spacing, cold.with_headers, cold.live.runs.size()});
+  put({written, live_bytes, static_cast<uint64_t>(saved_bytes), messages, summary_checksum,
+       has_stubs ? 2 : uint64_t{packed}, cold.spacing, cold.with_headers, cold.live.runs.size()});
   uint32_t end = 0;
   for (const SequenceBitmap::Run& run : cold.live.runs) {
     put({run.begin - end, run.end - run.begin, run.bits});

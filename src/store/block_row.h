@@ -33,6 +33,7 @@ struct BlockRow {
   uint32_t messages = 0;
   uint32_t summary_checksum = 0;
   bool packed = false;
+  bool has_stubs = false;
   ColdBlock cold;
   std::vector<Part> parts;  // one for each subject
   std::vector<uint32_t> sequences;

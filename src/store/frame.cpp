@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 #include <sys/uio.h>
+#include <utility>
 
 #include "base/varint.h"
 #include "s2/crc32c.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr uint8_t kFrameSealed = 1;
 constexpr uint8_t kFrameCompressed = 2;
 constexpr uint8_t kFramePacked = 4;  // made by FramePacker, even if compression saved nothing
+constexpr uint8_t kFrameStubs = 8;   // it has the sizes of the bodies, but not their bytes
 constexpr size_t kContentOffset = sizeof(RecordHead) + 1;
 
 uint8_t FlagsOf(std::string_view frame) { return static_cast<uint8_t>(frame[sizeof(RecordHead)]); }
@@ -40,7 +42,8 @@ void PutMessage(const StoredMessage& message, const StoredMessage& previous, std
   base::AppendUvarint(
       static_cast<uint64_t>(message.time_ns) - static_cast<uint64_t>(previous.time_ns), out);
   const std::array texts = {message.subject, message.headers, message.body};
-  for (const std::string_view text : texts) base::AppendUvarint(text.size(), out);
+  for (const size_t bytes : {message.subject.size(), message.headers.size(), message.body_bytes()})
+    base::AppendUvarint(bytes, out);
   for (const std::string_view text : texts) out.append(text);
   out.append("\r\n");
 }
@@ -81,7 +84,8 @@ void FramePacker::Add(const StoredMessage& message, std::string& out) {
   const size_t bytes =
       kNumbersBytesMax + message.subject.size() + message.headers.size() + message.body.size();
   if (content_.size() + bytes > kFrameBytes) Flush(out);
-  const StoredMessage place = {.sequence = message.sequence, .time_ns = message.time_ns};
+  const StoredMessage place = {
+      .sequence = message.sequence, .time_ns = message.time_ns, .stub_bytes = message.stub_bytes};
   if (content_.empty()) first_ = last_ = place;
   PutMessage(message, last_, content_);
   last_ = place;
@@ -90,7 +94,8 @@ void FramePacker::Add(const StoredMessage& message, std::string& out) {
 void FramePacker::Flush(std::string& out) {
   if (content_.empty()) return;
   const size_t at = out.size();
-  const uint8_t flags = kFramePacked | (cipher_ == nullptr ? 0 : kFrameSealed);
+  const uint8_t flags = kFramePacked | (cipher_ == nullptr ? 0 : kFrameSealed) |
+                        (first_.stub_bytes ? kFrameStubs : 0);
   BeginFrame(first_, flags | kFrameCompressed, out);
   const iovec piece = {content_.data(), content_.size()};
   writer_.Flush(s2::Level::kFast, {&piece, 1}, [&](std::string_view bytes) { out.append(bytes); });
@@ -101,6 +106,14 @@ void FramePacker::Flush(std::string& out) {
   }
   EndFrame(at, seed_, cipher_, out);
   content_.clear();
+}
+
+void FramePacker::FinishBlock(size_t messages, std::string& out) {
+  Flush(out);
+  // Each version of the file begins differently, so that no summary is taken for another's.
+  std::string mark;
+  AppendMark(Mark::kPacked, messages, static_cast<int64_t>(out.size()), seed_, mark);
+  out.replace(0, mark.size(), mark);
 }
 
 bool Frame::IsSealed(std::string_view record) { return (FlagsOf(record) & kFrameSealed) != 0; }
@@ -120,7 +133,9 @@ Frame::Result Frame::Read(std::string_view record, uint32_t seed, Cipher* cipher
   } else if (!compressed) {
     content_.assign(content);
   }
-  if ((!compressed || Decompress(content)) && Parse(ReadRecord(record))) return Result::kRead;
+  if ((!compressed || Decompress(content)) &&
+      Parse(ReadRecord(record), (FlagsOf(record) & kFrameStubs) != 0))
+    return Result::kRead;
   messages_.clear();
   return Result::kMalformed;
 }
@@ -138,7 +153,7 @@ bool Frame::Decompress(std::string_view compressed) {
 }
 
 // `message` has the sequence and the time of the frame's head.
-bool Frame::Parse(StoredMessage message) {
+bool Frame::Parse(StoredMessage message, bool has_stubs) {
   for (std::string_view rest = content_; !rest.empty(); rest.remove_prefix(2)) {
     uint64_t sequence = 0;
     uint64_t time = 0;
@@ -152,6 +167,8 @@ bool Frame::Parse(StoredMessage message) {
     }
     message.sequence += sequence;
     message.time_ns = static_cast<int64_t>(static_cast<uint64_t>(message.time_ns) + time);
+    if (sizes.back() > INT32_MAX) return false;
+    if (has_stubs) message.stub_bytes = static_cast<uint32_t>(std::exchange(sizes.back(), 0));
     const std::array texts = {&message.subject, &message.headers, &message.body};
     for (size_t i = 0; i < texts.size(); ++i) {
       if (sizes[i] > rest.size()) return false;

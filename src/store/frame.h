@@ -22,7 +22,7 @@ inline constexpr size_t kFrameOverheadMax = 64;
 /// Appends an encrypted frame with one message.
 void AppendSealed(const StoredMessage& message, uint32_t seed, Cipher& cipher, std::string& out);
 
-/// Collects messages with rising sequences into compressed frames.
+/// Collects messages with rising sequences into compressed frames. All are stubs, or none.
 class FramePacker {
  public:
   /// With a `cipher`, which is borrowed, the frames are encrypted as well.
@@ -33,13 +33,15 @@ class FramePacker {
   void Add(const StoredMessage& message, std::string& out);
   /// Appends the frame, unless it is empty.
   void Flush(std::string& out);
+  /// Flush() for a whole block of so many messages, which begins with room for a mark.
+  void FinishBlock(size_t messages, std::string& out);
 
  private:
   const uint32_t seed_;
   Cipher* const cipher_;
   s2::Writer writer_;
   std::string content_;
-  StoredMessage first_;  // only sequence and time
+  StoredMessage first_;  // without its texts
   StoredMessage last_;   // the same
 };
 
@@ -73,7 +75,7 @@ class Frame {
 
  private:
   bool Decompress(std::string_view compressed);
-  bool Parse(StoredMessage message);
+  bool Parse(StoredMessage message, bool has_stubs);
 
   std::string opened_;  // decrypted and still compressed
   std::string content_;

@@ -7,6 +7,20 @@
 #include "base/check.h"
 
 namespace martlet::store {
+namespace {
+
+// Passes over those that were removed since the records were gathered.
+bool TakeMessage(std::string_view& records, uint64_t sequence, size_t bytes,
+                 StoredMessage& message) {
+  while (!records.empty()) {
+    message = ReadRecord(records);
+    records.remove_prefix(ReadRecordBytes(records));
+    if (message.sequence == sequence) return RecordBytes(message) == bytes;
+  }
+  return false;
+}
+
+}  // namespace
 
 LogEntry LogEntry::Of(uint64_t first, uint64_t offset, size_t bytes, const StoredMessage& message) {
   return {.sequence = static_cast<uint32_t>(message.sequence - first),
@@ -161,6 +175,7 @@ LogBlock& LogBlocks::Add(uint64_t first) {
 }
 
 void LogBlocks::Drop(size_t at) {
+  offloaded_bytes_ -= blocks_[at]->offloaded_bytes;
   if (files_ != nullptr) doomed_.push_back(blocks_[at]->first);
   blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(at));
 }
@@ -169,6 +184,7 @@ void LogBlocks::DropEmptyFront() {
   const size_t kept = in_memory() ? 0 : 1;
   while (blocks_.size() > kept && blocks_.front()->messages == 0) {
     if (files_ != nullptr) doomed_.push_back(blocks_.front()->first);
+    offloaded_bytes_ -= blocks_.front()->offloaded_bytes;
     blocks_.pop_front();
   }
 }
@@ -203,13 +219,15 @@ bool LogBlocks::IsSparse(const LogBlock& block, uint64_t first_sequence) const {
 
 // Gives the entry its offset in `records`. False: the message cannot be read.
 bool LogBlocks::CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker* packer,
-                            std::string& records) const {
+                            std::string_view* source, std::string& records) const {
   size_t offset = records.size();
   StoredMessage message;
   if (packer == nullptr && !block.packed) {
     records += RecordOf(block, entry);
     if (records.size() == offset) return false;
-  } else if (!Read(block, entry, message)) {
+  } else if (source != nullptr
+                 ? !TakeMessage(*source, block.first + entry.sequence, entry.bytes, message)
+                 : !Read(block, entry, message)) {
     return false;
   } else if (packer != nullptr) {
     packer->Add(message, records);
@@ -224,16 +242,18 @@ bool LogBlocks::CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker*
 }
 
 // With `end` it scrubs.
-bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
+bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end, std::string_view* source) {
   CHECK(block.cold == nullptr);
   const size_t mark_bytes = RecordBytes({}, {}, {});
   const bool is_tail = end != nullptr && &block == &back();
   std::optional<FramePacker> packer;
   std::string records;
-  records.reserve(block.live_bytes);
+  const bool has_stubs = block.has_stubs && source == nullptr;
+  if (!has_stubs) records.reserve(block.live_bytes);
   if (is_tail) {
     AppendMark(Mark::kReached, block.first - 1, 0, files_->seed(), records);
-  } else if (compresses()) {
+    if (has_stubs) packer.emplace(files_->seed(), files_->cipher());
+  } else if (compresses() || has_stubs) {
     if (!files_->AllowFrames()) return false;
     packer.emplace(files_->seed(), files_->cipher());
     records.resize(mark_bytes);
@@ -243,7 +263,7 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
   bool damaged = false;
   for (LogEntry entry : block.entries) {
     if (entry.subject == 0) continue;
-    if (!CopyMessage(block, entry, packer ? &*packer : nullptr, records)) {
+    if (!CopyMessage(block, entry, packer ? &*packer : nullptr, source, records)) {
       // Damage stays where it can be looked at, unless it may be part of what has to go.
       if (end == nullptr || files_->read_refused()) return false;
       if (packer) packer->Flush(records);
@@ -254,15 +274,11 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
     entries.push_back(entry);
   }
   if (is_tail) {
+    if (packer) packer->Flush(records);
     AppendMark(Mark::kReached, end->sequence, end->time_ns, files_->seed(), records);
     AppendMark(Mark::kSynced, end->sequence, end->time_ns, files_->seed(), records);
   } else if (packer) {
-    packer->Flush(records);
-    // Each version of the file begins differently, so that no summary is taken for another's.
-    std::string mark;
-    AppendMark(Mark::kPacked, entries.size(), static_cast<int64_t>(records.size()), files_->seed(),
-               mark);
-    records.replace(0, mark_bytes, mark);
+    packer->FinishBlock(entries.size(), records);
   }
   if (files_ != nullptr && !files_->Replace(block.first, records)) return false;
   block.entries = std::move(entries);
@@ -272,16 +288,31 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end) {
     block.begin = 0;
     return true;
   }
-  block.begin = block.written = records.size();
+  block.damaged |= damaged;
+  block.packed = packer.has_value();
+  block.has_stubs = has_stubs;
+  OnReplaced(block, records.size());
+  return true;
+}
+
+void LogBlocks::OnReplaced(LogBlock& block, uint64_t bytes) {
+  block.begin = block.written = bytes;
   block.FreeRecords();
   block.summary_checksum = 0;
   block.first_mark.clear();
   block.is_indexed = block.is_summarized = block.is_in_section = false;
-  block.damaged |= damaged;
-  block.packed = packer.has_value();
+  ForgetFrame();
   const bool has_frames = block.packed || files_->cipher() != nullptr;
-  block.saved_bytes = has_frames ? static_cast<int64_t>(block.live_bytes - records.size()) : 0;
-  return true;
+  block.saved_bytes = has_frames ? static_cast<int64_t>(block.live_bytes - bytes) : 0;
+  CountStubs(block);
+}
+
+void LogBlocks::CountStubs(LogBlock& block) {
+  constexpr uint64_t kUncountedBytes = 4;  // of a record, at most
+  const uint64_t local = block.bytes() + kUncountedBytes * block.messages;
+  const uint64_t bytes =
+      block.has_stubs && block.messages > 0 ? std::max(block.live_bytes, local + 1) - local : 0;
+  offloaded_bytes_ += bytes - std::exchange(block.offloaded_bytes, bytes);
 }
 
 void LogBlocks::Release(LogBlock& block) {

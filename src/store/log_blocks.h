@@ -55,6 +55,8 @@ struct LogBlock {
   uint32_t messages = 0;
   uint32_t summary_checksum = 0;  // 0: this version of the file has no summary
   uint32_t postings = 0;          // sequences and spans that its subjects had when it was last cold
+  uint64_t offloaded_bytes = 0;   // its share of that of all blocks
+  bool has_stubs = false;         // see LogStubs; it is packed too
   bool has_file = false;
   bool changed = false;        // since the last commit
   bool lasting = false;        // and one of the changes must be durable
@@ -176,6 +178,16 @@ class LogBlocks {
   /// the last block, which needs the log's last sequence and time in `end`. False: the disk says
   /// why. REQUIRES: the block has no unwritten records.
   bool Scrub(LogBlock& block, const StoredMessage& end) { return Rewrite(block, &end); }
+  /// Rewrites a block of stubs from the plain records of their messages.
+  bool Refill(LogBlock& block, std::string_view records) {
+    return Rewrite(block, nullptr, &records);
+  }
+  /// Its file is another one now, of that size.
+  void OnReplaced(LogBlock& block, uint64_t bytes);
+  /// By how much stubs are smaller than their messages count. 0 only if there is none.
+  uint64_t offloaded_bytes() const { return offloaded_bytes_; }
+  /// After a change of a block that has or had stubs.
+  void CountStubs(LogBlock& block);
   /// Frees records that can be read from the file.
   void Release(LogBlock& block);
 
@@ -189,14 +201,15 @@ class LogBlocks {
   bool Decode(std::string_view record, uint64_t sequence, StoredMessage& message) const;
   size_t StoredBytesMax(const LogBlock& block, const LogEntry& entry) const;
   bool CopyMessage(const LogBlock& block, LogEntry& entry, FramePacker* packer,
-                   std::string& records) const;
-  bool Rewrite(LogBlock& block, const StoredMessage* end);
+                   std::string_view* source, std::string& records) const;
+  bool Rewrite(LogBlock& block, const StoredMessage* end, std::string_view* source = nullptr);
 
   BlockFiles* const files_;
   std::deque<std::unique_ptr<LogBlock>> blocks_;
   std::vector<uint64_t> doomed_;
   mutable size_t recent_ = 0;  // a guess for BlockOf()
   mutable std::unique_ptr<Frame> frame_;
+  uint64_t offloaded_bytes_ = 0;
   bool compresses_ = false;
 };
 

@@ -66,6 +66,8 @@ class LogCommitter {
     unscrubbed_.insert(block.first);
     scrub_due_ = true;
   }
+  /// A full block has got a new file outside of a commit.
+  void OnReplaced(LogBlock& block) { indexer_->IndexNow(block, unscrubbed_.empty()); }
   /// Lists the full blocks that waste space for TidyUp(); the first only `with_first`.
   void FindWaste(bool with_first);
   /// Call it before appending. Returns whether nothing was appended since the last sync.

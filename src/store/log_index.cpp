@@ -64,6 +64,8 @@ void LogIndex::AddCold(LogBlock& block, BlockRow row) {
   block.messages = row.messages;
   block.summary_checksum = row.summary_checksum;
   block.packed = row.packed;
+  block.has_stubs = row.has_stubs;
+  blocks_.CountStubs(block);
   block.postings = row.postings();
   block.is_in_section = row.parts.empty();
   block.is_indexed = block.has_row = true;
@@ -97,6 +99,7 @@ LogBlock* LogIndex::Erase(uint64_t sequence) {
   --block.messages;
   block.live_bytes -= removed.bytes;
   --state_.messages;
+  if (block.has_stubs) blocks_.CountStubs(block);
   if (block.messages == 0) block.FreeEntries();
   if (deadlines_ != nullptr) {
     deadlines_->OnRemoved(sequence);
@@ -121,12 +124,13 @@ bool LogIndex::Restore(uint64_t sequence) {
     sections->OnAdded(sequence);
   }
   const SequenceSpan posting = {sequence, 0, 1};
-  const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
+  const size_t bytes = RecordBytes(message);
   entry = LogEntry::Of(block.first, entry.offset, bytes, message);
   entry.subject |= subjects_.Insert(message.subject, {&posting, 1}) << 1U;
   ++block.messages;
   block.live_bytes += entry.bytes;
   ++state_.messages;
+  blocks_.CountStubs(block);
   state_.bytes += CountedBytes(entry);
   state_.first_sequence = std::min(state_.first_sequence, sequence);
   if (!message.headers.empty() && deadlines_ != nullptr) deadlines_->Add(block.first, message);

@@ -275,6 +275,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   DropBrokenBatches();
   if (state().last_sequence > 0) index_.AlignFirst();
   found_.report.damaged_bytes += passed;
+  blocks_.CountStubs(block);
   block.damaged = passed > 0;
   found_.needs_block = block.damaged || block.packed;
 }
@@ -294,7 +295,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
                                          : damaged_bytes / RecordBytes({}, {}, {});
     found_.report.AddLost(state().last_sequence + 1, std::min(gap, 1 + hidden));
   }
-  const size_t bytes = RecordBytes(message.subject, message.headers, message.body);
+  const size_t bytes = RecordBytes(message);
   index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message);
 }
 
@@ -305,10 +306,10 @@ bool LogRecovery::LoadFrame(LogBlock& block, uint64_t offset, std::string_view r
   found_.report.locked |= result == Frame::Result::kLocked;
   if (result != Frame::Result::kRead) return result == Frame::Result::kLocked;
   block.packed |= Frame::IsPacked(record);
+  block.has_stubs |= frame_.messages().front().stub_bytes.has_value();
   block.saved_bytes -= static_cast<int64_t>(record.size());
   for (const StoredMessage& message : frame_.messages()) {
-    block.saved_bytes +=
-        static_cast<int64_t>(RecordBytes(message.subject, message.headers, message.body));
+    block.saved_bytes += static_cast<int64_t>(RecordBytes(message));
     LoadMessage(block, offset, message, damaged_bytes);
   }
   return true;

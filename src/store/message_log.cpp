@@ -41,6 +41,12 @@ LoadReport MessageLog::Load(size_t scratch_bytes) {
   return std::move(found.report);
 }
 
+bool MessageLog::ReadOffloaded(uint64_t sequence, StoredMessage& message) const {
+  if (offloaded_reader_ && offloaded_reader_(sequence, message)) return true;
+  files_->OnIndexRead(false);
+  return false;
+}
+
 void MessageLog::SaveReached() {
   if (!torn_) committer_.SaveReached();
 }
@@ -75,7 +81,9 @@ LogBlock& MessageLog::Tail(size_t record_bytes) {
 }
 
 bool MessageLog::NeedsBlock(size_t record_bytes) const {
-  if (blocks_.empty() || needs_block_ || blocks_.back().mapped != nullptr) return true;
+  if (blocks_.empty() || needs_block_ || blocks_.back().mapped != nullptr ||
+      blocks_.back().has_stubs)
+    return true;
   const LogBlock& last = blocks_.back();
   const bool full = last.bytes() + record_bytes > blocks_.BlockBytes() && last.bytes() > 0;
   const uint64_t span = state().last_sequence + 1 - last.first;
@@ -191,7 +199,7 @@ std::vector<uint64_t> MessageLog::ScanDeadlines(int64_t now_ns, int64_t retry_ns
     const uint64_t end = block.Previous(UINT64_MAX) + 1;
     for (; (scan.next = NextWithHeaders(scan.next, end)) != 0; ++scan.next) {
       if (cost >= kBytesAtOnce) return unread;
-      if (Read(scan.next, message)) {
+      if (ReadHead(scan.next, message)) {
         deadlines.OnScanned(message, now_ns);
       } else {
         unread.push_back(scan.next);

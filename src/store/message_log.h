@@ -189,8 +189,20 @@ class MessageLog {
   /// Finds nothing for sequence 0, a removed message or a future one, or if Has() reports a message
   /// that the disk has lost.
   bool Read(uint64_t sequence, StoredMessage& message) const {
+    return IsStub(sequence) ? ReadOffloaded(sequence, message) : index_.Read(sequence, message);
+  }
+  /// The same for callers that need no body: it may be a stub.
+  bool ReadHead(uint64_t sequence, StoredMessage& message) const {
     return index_.Read(sequence, message);
   }
+  /// See LogStubs.
+  bool IsStub(uint64_t sequence) const {
+    return offloaded_bytes() != 0 && blocks_[blocks_.BlockOf(sequence)].has_stubs && Has(sequence);
+  }
+  uint64_t offloaded_bytes() const { return blocks_.offloaded_bytes(); }
+  /// Read() asks it for the message of a stub. If it fails, the read counts as refused.
+  using OffloadedReader = std::function<bool(uint64_t sequence, StoredMessage& message)>;
+  void set_offloaded_reader(OffloadedReader reader) { offloaded_reader_ = std::move(reader); }
   /// Null if there is no such message, or after a read error.
   const Subject* SubjectOf(uint64_t sequence) const { return index_.SubjectOf(sequence); }
   /// The same, and it reads what Remove() needs, which then cannot fail.
@@ -266,8 +278,10 @@ class MessageLog {
 
  private:
   friend class LogRevert;
+  friend class LogStubs;
   friend class LogTransfer;
 
+  bool ReadOffloaded(uint64_t sequence, StoredMessage& message) const;
   void StartBlock();
   LogBlock& Tail(size_t record_bytes);
   bool NeedsBlock(size_t record_bytes) const;
@@ -278,6 +292,7 @@ class MessageLog {
   LogIndex index_;
   LogSearch search_{blocks_, index_};
   LogCommitter committer_;
+  OffloadedReader offloaded_reader_;
   uint64_t batch_left_ = 0;   // of a batch, which stays in one block
   bool needs_block_ = false;  // the end of the last block cannot be trusted
   bool keeps_order_ = false;

@@ -55,6 +55,10 @@ size_t RecordBytes(std::string_view subject, std::string_view headers, std::stri
   return sizeof(RecordHead) + subject.size() + headers.size() + body.size() + 2;
 }
 
+size_t RecordBytes(const StoredMessage& message) {
+  return RecordBytes(message.subject, message.headers, {}) + message.body_bytes();
+}
+
 void AppendRecord(const StoredMessage& message, std::optional<uint32_t> seed, std::string& out) {
   Append(
       {.bytes = static_cast<uint32_t>(RecordBytes(message.subject, message.headers, message.body)),

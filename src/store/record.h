@@ -17,6 +17,13 @@ struct StoredMessage {
   std::string_view subject;
   std::string_view headers;  // the whole block, or empty
   std::string_view body;     // follows the headers in memory and is followed by CR LF
+  /// Of a stub, whose `body` is empty: the size of the real one. See LogStubs.
+  std::optional<uint32_t> stub_bytes = {};
+
+  size_t body_bytes() const { return body.size() + stub_bytes.value_or(0); }
+  StoredMessage AsStub() const {
+    return {sequence, time_ns, subject, headers, {}, static_cast<uint32_t>(body_bytes())};
+  }
 
   /// Headers and body, as they are sent.
   std::string_view payload() const {
@@ -47,6 +54,8 @@ struct RecordHead {
 static_assert(sizeof(RecordHead) == 32);
 
 size_t RecordBytes(std::string_view subject, std::string_view headers, std::string_view body);
+/// A stub counts with its body.
+size_t RecordBytes(const StoredMessage& message);
 /// Appends the record. Without a `seed` for the checksum it is 0: such a record never leaves the
 /// memory.
 void AppendRecord(const StoredMessage& message, std::optional<uint32_t> seed, std::string& out);

@@ -28,7 +28,7 @@ bool ChangeFormat(Disk& disk, Choose choose) {
 std::optional<Format> ParseFormat(std::string_view text) {
   if (text.size() != 2 || text[1] != '\n') return std::nullopt;
   const int number = text[0] - '0';
-  if (number < 1 || number > static_cast<int>(Format::kParallelWrites)) return std::nullopt;
+  if (number < 1 || number > static_cast<int>(Format::kOffloaded)) return std::nullopt;
   return static_cast<Format>(number);
 }
 
@@ -46,6 +46,11 @@ bool RaiseFormat(Disk& disk, Format format) {
 bool LowerFormat(Disk& disk) {
   return ChangeFormat(
       disk, [](Format present) { return present >= Format::kEncoded ? present : Format::kPlain; });
+}
+
+bool LowerFormatAfterRecall(Disk& disk) {
+  return ReadFormat(disk) != Format::kOffloaded ||
+         ChangeFormat(disk, [](Format) { return Format::kQueues; });
 }
 
 bool LowerFormatToMember(Disk& disk) {

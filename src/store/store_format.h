@@ -21,6 +21,7 @@ enum class Format : uint8_t {
   kRaftFiles = 6,  // there may be several Raft logs, and payload files beside them
   kQueues = 7,  // consumers may have held or dying messages; for good, and it includes all others
   kParallelWrites = 8,  // a Raft log may have batches that were written at the same time
+  kOffloaded = 9,       // blocks may have stubs, whose messages are in a bucket
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.
@@ -39,5 +40,8 @@ bool LowerFormat(Disk& disk);
 /// From kRaftFiles to kMember, and from kParallelWrites to kQueues, which it may hide. REQUIRES:
 /// the store is a member's, with one Raft log that needs neither.
 bool LowerFormatToMember(Disk& disk);
+/// From kOffloaded to kQueues. REQUIRES: no stream is offloaded, and no Raft log needs
+/// kParallelWrites.
+bool LowerFormatAfterRecall(Disk& disk);
 
 }  // namespace martlet::store

@@ -49,7 +49,8 @@ void AddJetStream(const std::vector<Node*>& members, const char* settings, Chanc
   for (Node* const node : members) {
     node->host.disk.sync_time = sync_time;
     node->config += absl::Substitute(
-        "jetstream {store_dir: \"/store\", $4, shards: $0$1, parallel_writes: $5}\n"
+        "jetstream {store_dir: \"/store\", $4, shards: $0$1, parallel_writes: $5, "
+        "offload {url: \"file:///bucket\", cache: 4MB}}\n"
         "mqtt {listen: \"$2:$3\"}\n",
         is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort, settings,
         is_parallel);

@@ -97,6 +97,7 @@ class Fault {
   }
 
   void Kill() {
+    AwaitBucketCall();
     Begin("kill");
     world_.killed_at = Now();
     node_.Stop(SIGKILL);
@@ -104,6 +105,7 @@ class Fault {
   }
 
   void PowerCut() {
+    AwaitBucketCall();
     Begin("power cut");
     node_.CutPower();
     StartLater();
@@ -204,6 +206,15 @@ class Fault {
   void Begin(const std::string& text) {
     text_ = node_.host.name + " " + text;
     Trace("FAULT", text_);
+  }
+
+  // So that crashes meet each step of an upload or a deletion, and what follows it on the disk.
+  void AwaitBucketCall() {
+    if (!world_.uses_bucket || world_.victim != nullptr) return;
+    const Time deadline = Now() + 5 * kSecond;
+    for (int64_t calls = chance_.Between(1, 12); calls > 0 && Wait(&node_.host.disk, deadline);)
+      --calls;
+    Sleep(chance_.Spread(100 * kMicrosecond, 100 * kMillisecond));
   }
 
   std::vector<Socket*> Connections() {

@@ -22,7 +22,7 @@ simulator_os = static_library('simulator_os', simulator_libc,
 
 simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'faults.cpp', 'main.cpp', 'node.cpp', 'run.cpp',
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
-  'workloads/failover.cpp',
+  'workloads/failover.cpp', 'workloads/offload.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/names.cpp', 'workloads/pub_sub.cpp',
   'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stream.cpp',

@@ -6,6 +6,7 @@
 
 #include "clients/nats_client.h"
 #include "faults.h"
+#include "os/bucket.h"
 #include "os/heap.h"
 #include "os/trace.h"
 #include "workloads/workloads.h"
@@ -157,6 +158,8 @@ void RunSeed(const RunOptions& options) {
   RestartHeap();
   Chance chance(options.seed);
   OsChance() = chance.Fork();
+  Bucket::Get();  // before a server's heap would count it
+
   At(1000 * kSecond, [] { Fail("the run does not end", ""); });
   Simulate([&] { RunWorld(chance, options); });
 }

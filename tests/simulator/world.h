@@ -90,6 +90,7 @@ struct World {
   /// Since when it has that failure now.
   Time failing_since = kNever;
   bool is_upgrading = false;
+  bool uses_bucket = false;
   /// Between regions. Each ends the waiting pull requests of its stream.
   std::set<std::string, std::less<>> moved_streams;
   /// Its restarts count as planned.

@@ -17,6 +17,7 @@
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
+#include "companion/doctor/bucket_check.h"
 #include "companion/doctor/capture.h"
 #include "companion/doctor/findings_text.h"
 #include "companion/doctor/latency_probe.h"
@@ -37,7 +38,12 @@ struct DoctorFlags {
 };
 
 absl::StatusOr<int> ExamineHost(const DoctorFlags& flags) {
-  const absl::StatusOr<doctor::Checks> checks = doctor::SelectChecks(flags.host.only);
+  host::Texts only = flags.host.only;
+  const bool names_bucket = std::erase(only, "offload") + std::erase(only, "offload.bucket") > 0;
+  const OffloadOptions offload =
+      names_bucket || only.empty() ? flags.host.FindOffload() : OffloadOptions();
+  const absl::StatusOr<doctor::Checks> checks =
+      names_bucket && only.empty() ? doctor::Checks() : doctor::SelectChecks(only);
   if (!checks.ok()) return checks.status();
   if (flags.list) {
     Print(doctor::ChecksMarkdown(*checks));
@@ -51,8 +57,8 @@ absl::StatusOr<int> ExamineHost(const DoctorFlags& flags) {
   if (flags.host.root.empty() && doctor::NeedSamples(*checks))
     live.Sample(doctor::CounterFiles(setup->cards), std::chrono::seconds(1));
   doctor::Capture tree(source);
-  const doctor::Results results =
-      doctor::Examiner(tree, *setup, flags.host.host_is_mine).Run(*checks);
+  doctor::Results results = doctor::Examiner(tree, *setup, flags.host.host_is_mine).Run(*checks);
+  if (names_bucket || !offload.url.empty()) results.push_back(doctor::CheckBucket(offload));
   const std::string repeated = flags.host.Repeated();
   Print(flags.json ? doctor::FindingsJson(results, *setup, repeated, tree)
                    : doctor::FindingsText(results, *setup, repeated,

@@ -138,6 +138,13 @@ std::string HostFlags::Repeated() const {
   return flags;
 }
 
+OffloadOptions HostFlags::FindOffload() const {
+  if (pid != 0 || !root.empty()) return {};
+  return OptionsInFile(config.empty() ? kInstalledConfig : config, base::AllowedCpus())
+      .value_or(Options())
+      .jetstream.offload;
+}
+
 absl::StatusOr<host::Setup> HostFlags::FindSetup(host::Tree& tree) const {
   const std::optional<Profile> named = doctor::ProfileNamed(profile);
   if (!named && !profile.empty())

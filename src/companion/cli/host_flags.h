@@ -24,6 +24,8 @@ struct HostFlags {
   /// From -c or --pid; else from the capture, the one running server, the installed configuration
   /// file, or the defaults.
   absl::StatusOr<host::Setup> FindSetup(host::Tree& tree) const;
+  /// From -c, or else the installed configuration file. It is empty for --pid and --root.
+  OffloadOptions FindOffload() const;
 };
 
 }  // namespace martlet::cli

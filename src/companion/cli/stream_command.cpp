@@ -196,8 +196,9 @@ CLI::App& AddVerb(CLI::App& app, const std::string& name, const std::string& hel
 
 void AddStreamCommands(CLI::App& app, Program& program) {
   const auto flags = std::make_shared<InfoFlags>();
-  CLI::App& verb = AddVerb(app, "stream", "Show JetStream streams, and redrive dead letters",
-                           {"str", "st", "ms", "s"}, flags);
+  CLI::App& verb =
+      AddVerb(app, "stream", "Show and recall JetStream streams, and redrive dead letters",
+              {"str", "st", "ms", "s"}, flags);
   verb.footer("  martlet stream ls\n  martlet stream info ORDERS");
   CLI::App& list = AddAction(verb, program, "ls", "List all streams", flags, &ListStreams);
   AddListFlags(list, flags);
@@ -209,6 +210,7 @@ void AddStreamCommands(CLI::App& app, Program& program) {
   AddInfoFlags(info, flags);
   info.alias("i");
   info.add_option("stream", flags->stream, "Name of the stream")->required();
+  AddRecallCommand(verb, program, flags->domain);
   AddRedriveCommand(verb, program, flags->domain);
 }
 

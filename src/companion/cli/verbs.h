@@ -15,6 +15,7 @@ void AddReqCommand(CLI::App& app, Program& program);
 void AddReplyCommand(CLI::App& app, Program& program);
 void AddStreamCommands(CLI::App& app, Program& program);
 /// `domain` is where the parser puts --js-domain.
+void AddRecallCommand(CLI::App& stream, Program& program, const std::string& domain);
 void AddRedriveCommand(CLI::App& stream, Program& program, const std::string& domain);
 void AddConsumerCommands(CLI::App& app, Program& program);
 void AddRttCommand(CLI::App& app, Program& program);

@@ -34,6 +34,8 @@ class Members {
   bool IsTrue(std::string_view path) const { return Json(path) == "true"; }
   /// The elements of an array: strings decoded, all others as written.
   std::vector<std::string> List(std::string_view path) const;
+  /// Empty for a string and for a missing member.
+  std::string_view Json(std::string_view path) const;
 
  protected:
   struct Member {
@@ -41,8 +43,6 @@ class Members {
     std::string text;  // a string decoded, all else as JSON
   };
   static Member MemberOf(const json::Value& value);
-  /// Empty for a string and for a missing member.
-  std::string_view Json(std::string_view path) const;
 
   std::map<std::string, Member, std::less<>> members_;
 

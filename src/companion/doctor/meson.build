@@ -1,5 +1,6 @@
 mnl_dep = dependency('libmnl', include_type: 'system')
 doctor_lib = static_library('doctor',
+  'bucket_check.cpp',
   'capture.cpp',
   'check_table.cpp',
   'cpu_checks.cpp',

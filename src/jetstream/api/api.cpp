@@ -162,16 +162,25 @@ DeferredAnswer::DeferredAnswer(const ApiRequest& request, ApiAnswer& answer)
   answer.deferred_ = true;
 }
 
-void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
+bool DeferredAnswer::Try(absl::FunctionRef<bool(ApiAnswer&)> fill) const {
   ApiAnswer answer(type_);
-  write(answer.json());
+  if (!fill(answer)) return false;
   SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, headers_, body_}, answer);
+  return true;
+}
+
+void DeferredAnswer::Send(absl::FunctionRef<void(json::Writer&)> write) const {
+  Try([&](ApiAnswer& answer) {
+    write(answer.json());
+    return true;
+  });
 }
 
 void DeferredAnswer::Fail(const ApiError& error) const {
-  ApiAnswer answer(type_);
-  answer.Fail(error);
-  SendAnswer(*account_, *context_, {account_->id(), subject_, reply_, headers_, body_}, answer);
+  Try([&](ApiAnswer& answer) {
+    answer.Fail(error);
+    return true;
+  });
 }
 
 ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {

@@ -94,6 +94,8 @@ class DeferredAnswer {
   /// `write` adds the members behind the type.
   void Send(absl::FunctionRef<void(json::Writer&)> write) const;
   void Fail(const ApiError& error) const;
+  /// Sends the answer if `fill` returns true, and returns the same.
+  bool Try(absl::FunctionRef<bool(ApiAnswer&)> fill) const;
 
  private:
   Account* account_;

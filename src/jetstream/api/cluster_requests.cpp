@@ -196,7 +196,8 @@ void UpdateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   stream.config = std::move(config);
   ++stream.config_version;
   error = CheckConsumers(cluster, stream);
-  if (!error && (moves || scales || stream.config.max_bytes > before->config.max_bytes)) {
+  if (!error &&
+      (moves || scales || stream.config.local_max_bytes() > before->config.local_max_bytes())) {
     cluster.servers().AwaitUpgrades(stream);
     error = cluster.servers().MakePlacer().Place(stream);
   }

@@ -73,14 +73,7 @@ class DirectGet {
   bool IsForOtherCopy(const Incoming& message) const;
   void OnRequest(const Incoming& message);
   void OnSubject(const Incoming& message);
-  void Answer(const GetRequest& request, std::string_view reply);
-  void AnswerBatch(const GetRequest& request, std::string_view reply);
-  void AnswerMulti(const GetRequest& request, std::string_view reply);
   void Status(std::string_view reply, std::string_view status);
-  /// With the numbers of a batch if `is_batch`.
-  void Send(std::string_view reply, const store::StoredMessage& message, bool no_headers,
-            bool is_batch, uint64_t pending, uint64_t previous);
-  void EndBatch(std::string_view reply, uint64_t pending, uint64_t last, uint64_t up_to);
 
   Context& context_;
   const AccountId account_;

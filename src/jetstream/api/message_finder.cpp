@@ -23,6 +23,7 @@ MessageFinder::MessageFinder(Context& context, const StreamConfig* origin)
 bool MessageFinder::Read(uint64_t sequence, store::StoredMessage& message) {
   slice_.YieldIfUsed();
   ++context_.steps;
+  if (!needs_bodies_ && log_.IsStub(sequence) && log_.ReadHead(sequence, message)) return true;
   return context_.stream != nullptr ? context_.stream->Read(sequence, message)
                                     : context_.replica->reads.Read(sequence, message);
 }
@@ -107,11 +108,13 @@ std::vector<uint64_t> MessageFinder::LastOfEach(const store::SubjectFilter& filt
   // A list that was cut short must not look complete.
   if (!may_meet_expired_ || found.size() >= limit) return found;
   store::StoredMessage message;
+  needs_bodies_ = false;
   for (uint64_t& sequence : found) {
     const store::Subject* const subject = log_.SubjectOf(sequence);
     const bool exists = subject != nullptr && Last(std::string(subject->text()), sequence, message);
     sequence = exists ? message.sequence : 0;
   }
+  needs_bodies_ = true;
   std::erase(found, 0);
   std::ranges::sort(found);
   found.erase(std::unique(found.begin(), found.end()), found.end());

@@ -58,6 +58,7 @@ class MessageFinder {
   Slice slice_{context_};
   std::vector<uint64_t> ahead_;  // the last one first
   bool has_all_ahead_ = false;
+  bool needs_bodies_ = true;
   bool is_last_hidden_ = false;
 };
 

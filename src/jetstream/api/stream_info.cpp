@@ -6,6 +6,7 @@
 
 #include "base/go_text.h"
 #include "jetstream/fields.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -88,6 +89,7 @@ void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, boo
   const Context& context = stream.context();
   context.engine.registry->WriteGroup(context, json, {}, 0);
   stream.sources().WriteInfo(json);
+  FieldWriter(json).Optional("martlet_offload", StreamOffload::StatusOf(context));
   json.Member("ts", std::string_view(base::GoTime(stream.context().now())));
 }
 

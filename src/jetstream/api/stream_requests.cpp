@@ -10,6 +10,8 @@
 #include "jetstream/api/capacity_check.h"
 #include "jetstream/api/message_finder.h"
 #include "jetstream/api/stream_info.h"
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/own_metadata.h"
 #include "jetstream/replication/notes.h"
 #include "jetstream/supercluster/remote_streams.h"
@@ -207,12 +209,45 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
   json.EndObject();
 }
 
+void WriteMessage(const GetRequest& wanted, const store::StoredMessage& message,
+                  ApiAnswer& answer) {
+  answer.set_silent();
+  json::Writer& json = answer.json();
+  json.Key("message");
+  json.BeginObject();
+  json.Member("subject", message.subject);
+  json.Member("seq", message.sequence);
+  if (!wanted.no_headers) json.OptionalMember("hdrs", Base64(message.headers));
+  json.OptionalMember("data", Base64(message.body));
+  json.Member("time", std::string_view(base::GoTime(message.time_ns)));
+  json.EndObject();
+}
+
+// False: it waits for the bucket, and has not touched the answer.
+bool TryGet(Context& context, const GetRequest& wanted, uint64_t since_ms, ApiAnswer& answer) {
+  if (context.stream == nullptr && !context.offload->has_log()) {
+    answer.Fail({10051, "the stream has left this server", 500});
+    return true;
+  }
+  MessageFinder finder(context);
+  store::StoredMessage message;
+  const bool found = finder.Find(wanted, message);
+  if (finder.failed()) {
+    if (context.offload != nullptr && context.offload->reader().MayPark(since_ms)) return false;
+    answer.Fail({10051, context.disk->error(), 500});
+  } else {
+    found ? WriteMessage(wanted, message, answer) : answer.Fail({10037, "no message found", 404});
+  }
+  return true;
+}
+
 // A consumer's key, such as `martlet.order_by`, would do nothing here.
 ApiError CheckStreamMetadata(const ApiRequest& request, const StreamConfig& config) {
   const auto stored = request.account.listing().Find(config.name).config;
-  std::string wrong =
-      CheckOwnKeys(config.metadata, {}, stored != nullptr ? &stored->metadata : nullptr);
-  return wrong.empty() ? ApiError() : InvalidStream(std::move(wrong));
+  std::string wrong = CheckOwnKeys(config.metadata, {kOffloadAfterKey, kOffloadRecallKey},
+                                   stored != nullptr ? &stored->metadata : nullptr);
+  return wrong.empty() ? request.context.engine.offload->Admit(config, stored.get())
+                       : InvalidStream(std::move(wrong));
 }
 
 }  // namespace
@@ -414,21 +449,13 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   }
   Stream* const stream = FindStream(request, answer);
   if (stream == nullptr) return;
-  MessageFinder finder(stream->context());
-  store::StoredMessage message;
-  const bool found = finder.Find(wanted, message);
-  if (finder.failed()) return answer.Fail(stream->storage().ReadError());
-  if (!found) return answer.Fail({10037, "no message found", 404});
-  answer.set_silent();
-  json::Writer& json = answer.json();
-  json.Key("message");
-  json.BeginObject();
-  json.Member("subject", message.subject);
-  json.Member("seq", message.sequence);
-  if (!wanted.no_headers) json.OptionalMember("hdrs", Base64(message.headers));
-  json.OptionalMember("data", Base64(message.body));
-  json.Member("time", std::string_view(base::GoTime(message.time_ns)));
-  json.EndObject();
+  Context& context = stream->context();
+  const uint64_t since_ms = context.timers.now();
+  if (TryGet(context, wanted, since_ms, answer)) return;
+  context.offload->reader().Park(
+      [&context, wanted, since_ms, later = DeferredAnswer(request, answer)] {
+        return later.Try([&](ApiAnswer& own) { return TryGet(context, wanted, since_ms, own); });
+      });
 }
 
 void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {

@@ -9,6 +9,7 @@
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
 #include "jetstream/api/stream_info.h"
+#include "jetstream/offload/stream_offload.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -143,7 +144,7 @@ void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
     return Fail("too many messages were removed during the backup, try again");
   }
   store::StoredMessage message;
-  if (!stream.log().Read(sequence, message)) {
+  if (!stream.log().ReadHead(sequence, message)) {
     return Fail("cannot read message " + std::to_string(sequence));
   }
   const int64_t expires_ns = ExpiryOf(stream, message);
@@ -152,46 +153,61 @@ void StreamBackup::OnRemoved(const Stream& stream, uint64_t sequence) {
     return;
   }
   std::string& entry = kept_.emplace(sequence, Kept{{}, expires_ns}).first->second.entry;
-  AppendMessage(message, entry);
+  if (!message.stub_bytes) AppendMessage(message, entry);
   const size_t bytes = entry.capacity() + kKeptOverheadBytes;
   kept_bytes_ += bytes;
   context_.engine.backup_bytes += bytes;
 }
 
 // Adds the next message to the archive, or its end.
-void StreamBackup::AddNext(Stream& stream) {
+bool StreamBackup::AddNext(Stream& stream) {
   const store::SubjectFilter all;
   const uint64_t sequence = stream.log().Next(all, next_);
   const auto kept = kept_.begin();
   if (kept != kept_.end() && (sequence == 0 || kept->first < sequence)) {
+    if (store::StoredMessage message;
+        kept->second.entry.empty() && kept->second.expires_ns > context_.now()) {
+      if (!StreamOffload::Of(context_).reader().Read(kept->first, message))
+        return FailOrWait(kept->first);
+      AppendMessage(message, plain_);
+    }
     next_ = kept->first + 1;
     if (kept->second.expires_ns > context_.now()) plain_ += kept->second.entry;
     --left_;
     Release(kept->second.entry.capacity() + kKeptOverheadBytes);
     kept_.erase(kept);
-    return;
+    return true;
   }
   complete_ = sequence == 0 || sequence > last_;
-  if (complete_ && left_ != 0) return Fail("stream lost messages during the backup");
-  if (complete_) return archive::AppendEntry({}, plain_);
-  next_ = sequence + 1;
-  store::StoredMessage message;
-  if (stream.log().Read(sequence, message)) {
-    if (ExpiryOf(stream, message) > context_.now()) AppendMessage(message, plain_);
-    --left_;
-  } else {
-    Fail("cannot read message " + std::to_string(sequence));
-    stream.DropDamaged(sequence);
+  if (complete_) {
+    left_ != 0 ? Fail("stream lost messages during the backup") : archive::AppendEntry({}, plain_);
+    return true;
   }
+  store::StoredMessage message;
+  if (!stream.log().Read(sequence, message)) {
+    if (!FailOrWait(sequence)) return false;
+    stream.DropDamaged(sequence);
+    return true;
+  }
+  next_ = sequence + 1;
+  if (ExpiryOf(stream, message) > context_.now()) AppendMessage(message, plain_);
+  --left_;
+  return true;
+}
+
+bool StreamBackup::FailOrWait(uint64_t sequence) {
+  if (AwaitsBucket(context_)) return false;
+  Fail("cannot read message " + std::to_string(sequence));
+  return true;
 }
 
 // Adds messages to the archive, and what it has to the output.
-void StreamBackup::Fill(Stream& stream) {
+bool StreamBackup::Fill(Stream& stream) {
   constexpr size_t kPlainBytes = size_t{256} << 10U;
   for (Slice slice(context_); plain_.size() < kPlainBytes && !complete_ && failure_.empty();
        ++context_.steps) {
     slice.YieldIfUsed();
-    AddNext(stream);
+    if (!AddNext(stream)) return false;
   }
   packed_.erase(0, packed_sent_);
   packed_sent_ = 0;
@@ -199,6 +215,7 @@ void StreamBackup::Fill(Stream& stream) {
   writer_.Flush(s2::Level::kFast, {&piece, 1},
                 [this](std::string_view bytes) { packed_.append(bytes); });
   plain_.clear();
+  return true;
 }
 
 // Returns whether more may go out.
@@ -251,7 +268,7 @@ Task::Progress StreamBackup::Continue() {
       return End(sent_ > 0 ? "204" : "", {});
     }
     if (context_.host.IsCongested()) break;
-    Fill(*stream);
+    if (!Fill(*stream)) return Progress::kWaits;
   }
   return Progress::kMore;
 }

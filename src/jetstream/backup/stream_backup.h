@@ -64,7 +64,8 @@ class StreamBackup final : public Task {
 
  private:
   struct Kept {
-    std::string entry;
+    std::string entry;  // empty: an object has it, which stays while this runs
+
     int64_t expires_ns = 0;
   };
 
@@ -75,9 +76,13 @@ class StreamBackup final : public Task {
   Stream* FindStream() const;
   void Fail(std::string why);
   void Release(size_t kept_bytes);
-  void AddNext(Stream& stream);
+  /// These three return false if they wait for the bucket.
+  bool AddNext(Stream& stream);
+  bool Fill(Stream& stream);
+  bool FailOrWait(uint64_t sequence);
+
   void WriteHead(const Stream& stream, bool with_consumers);
-  void Fill(Stream& stream);
+
   bool SendChunks();
   Progress End(std::string_view status, std::string_view error);
 

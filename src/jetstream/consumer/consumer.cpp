@@ -11,6 +11,7 @@
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/stream/stream.h"
 #include "subject/ack_mark.h"
 
@@ -349,6 +350,8 @@ void Consumer::Deliver(size_t messages_max) {
   }
   // Nothing else tells when the disk can be read again.
   if (found == Found::kUnreadable) context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
+  if (found == Found::kUnreadable && AwaitsBucket(context_))
+    context_.offload->reader().WakeLater(name());
   // Waiting clients learn what has become of their requests.
   if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
 }

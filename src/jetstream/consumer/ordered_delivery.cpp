@@ -22,7 +22,7 @@ std::string_view OrderedDelivery::KeyText(uint64_t sequence, bool& is_unreadable
   const store::MessageLog& log = consumer_.stream().log();
   store::StoredMessage message;
   if (rule_.reads_headers()) {
-    is_unreadable = !log.Read(sequence, message);
+    is_unreadable = !log.ReadHead(sequence, message);
   } else {
     const store::Subject* const subject = log.SubjectOf(sequence);
     is_unreadable = subject == nullptr;

@@ -2,10 +2,13 @@
 
 #include <string>
 
+#include "jetstream/replication/meta_state.h"
+
 namespace martlet::jetstream {
 
 ApiError AdmitQueueFeature(EngineContext& engine, std::string_view key) {
-  if (const std::string names = engine.registry->ServersWithoutQueues(engine); !names.empty()) {
+  if (const std::string names = engine.registry->ServersWithout(engine, &ServerRecord::has_queues);
+      !names.empty()) {
     return {10012,
             std::string(key) + " needs Martlet 0.2.0 or later on all servers; upgrade " + names};
   }

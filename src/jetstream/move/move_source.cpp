@@ -6,6 +6,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/move/move_relay.h"
 #include "jetstream/move/move_steps.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/transfer_rules.h"
 #include "jetstream/replication/wire.h"
 
@@ -62,7 +63,7 @@ bool MoveSource::AddRuns(const MovePull& pull, MovePage& page) {
     page.runs.back() = sequence;
   }
   store::StoredMessage last;
-  if (!page.runs.empty() && !stream_.Read(page.runs.back(), last)) return false;
+  if (!page.runs.empty() && !stream_.ReadHead(page.runs.back(), last)) return false;
   page.sample = {last.sequence, last.time_ns};
   return true;
 }
@@ -77,7 +78,10 @@ bool MoveSource::AddMessages(const MovePull& pull, MovePage& page) {
   uint64_t at = log_.Next(all, pull.last_sequence + 1);
   for (uint64_t bytes = 0; at != 0 && bytes <= bytes_max; at = log_.Next(all, at + 1)) {
     store::StoredMessage one;
-    if (!stream_.Read(at, one)) return false;
+    if (!stream_.Read(at, one)) {
+      if (AwaitsBucket(context_)) break;
+      return false;
+    }
     page.messages.push_back({at, one.time_ns, std::string(one.subject), std::string(one.headers),
                              std::string(one.body)});
     bytes += log_.SizeOf(one.subject, one.headers, one.body);

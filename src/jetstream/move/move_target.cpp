@@ -118,7 +118,7 @@ MoveTarget::Outcome MoveTarget::Compare(const MovePage& page) {
       if (!log_.Has(at)) return Outcome::kDiverged;
     }
   }
-  if (store::StoredMessage own; !page.runs.empty() && (!log_.Read(page.sample.sequence, own) ||
+  if (store::StoredMessage own; !page.runs.empty() && (!log_.ReadHead(page.sample.sequence, own) ||
                                                        own.time_ns != page.sample.time_ns))
     return log_.read_refused() ? Outcome::kNoRoom : Outcome::kDiverged;
   return RemoveRange(at, page.up_to + 1) ? Outcome::kTaken : Outcome::kAgain;

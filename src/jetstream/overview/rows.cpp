@@ -8,6 +8,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/api/survey.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/member_steps.h"
@@ -85,6 +86,7 @@ void AddConsumerRow(const Consumer& consumer, StreamRow& row) {
 std::optional<StreamRow> RowOfStream(const Stream& stream, const SharedRows& wanted) {
   StreamRow row = RowOfLog(stream.config(), stream.log(), stream.consumers().size());
   Context& context = stream.context();
+  row.offload = StreamOffload::StatusOf(context);
   const metrics::Search rest = WordsLeft(wanted, stream);
   if (wanted.selection.consumer.empty()) {
     if (rest.empty()) row.consumers.reserve(row.consumer_count);
@@ -110,6 +112,8 @@ StreamRow RowOfFollower(Cluster& cluster, const Replica& replica) {
   const ReplicaStore& store = replica.store();
   StreamRow row = RowOfLog(store.config(), *store.log(), store.consumers());
   row.is_led_here = false;
+  row.offload = StreamOffload::StatusOf(
+      cluster.engine().strands->Of(replica.key().account, replica.key().name));
   AddGroup(cluster, replica, row);
   return row;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jetstream/context.h"
+#include "jetstream/offload/offload_status.h"
 #include "metrics/listing.h"
 
 namespace martlet::jetstream {
@@ -111,6 +112,7 @@ struct StreamRow {
   int64_t max_messages = -1;
   int64_t max_bytes = -1;
   uint64_t consumer_lag = 0;  // the greatest
+  std::optional<OffloadStatus> offload;
   std::vector<PeerRow> peers;
   std::vector<FeedRow> feeds;
   std::vector<ConsumerRow> consumers;

@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
+#include "jetstream/overview/offload_overview.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
 #include "jetstream/overview/stop_check.h"
@@ -318,6 +319,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   DiagnoseOwn(report, report.diagnoses);
   DiagnoseSyncs(asker.engine, report.diagnoses);
+  DiagnoseOffload(asker.engine, report.diagnoses);
   if (!asker.settings.gateway_name.empty()) {
     std::shared_ptr<SharedSubjects>& shared = asker.engine.shared_subjects;
     if (shared == nullptr) shared = std::make_shared<SharedSubjects>();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "jetstream/fields.h"
 #include "jetstream/overview/consumer_diagnoses.h"
 #include "jetstream/overview/rows.h"
 #include "json/reader.h"
@@ -117,6 +118,7 @@ void WriteListedStream(const StreamRow& row, const metrics::Selection& selection
   json.Member("replicas", row.replicas);
   json.Member("messages", row.messages);
   json.Member("bytes", row.bytes);
+  FieldWriter(json).Optional("offload", row.offload);
   json.Member("consumer_count", row.consumer_count);
   json.Key("followers");
   json.BeginArray();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jetstream/account.h"
+#include "jetstream/overview/offload_overview.h"
 #include "jetstream/overview/queue_metrics.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/replication/cluster.h"
@@ -291,6 +292,7 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
     WriteRaftMetrics(*cluster, out);
   }
   WriteQueueTotals(rows, asker.engine.directory.totals(), out);
+  WriteOffloadTotals(rows, out);
   const size_t streams = rows.size();
   const size_t consumers = CountConsumers(rows);
   LimitRows(rows, request.streams_max, request.consumers_max);
@@ -300,6 +302,7 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
   out.Single({"martlet_unlisted_consumers", "The same for consumers."},
              consumers - CountConsumers(rows));
   WriteOwnRows(rows, out);
+  WriteOffloadRows(rows, out);
   WriteQueueRows(rows, asker.now(), out);
   if (request.exporter_names) WriteExporterNames(asker, rows, out);
   return text;

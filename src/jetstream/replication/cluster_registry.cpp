@@ -51,12 +51,13 @@ class ClusterStreams final : public StreamRegistry {
   }
 
   // A meta leader of 0.1.0 drops the flag from the records, so a server's own word comes first.
-  std::string ServersWithoutQueues(const EngineContext& engine) const override {
+  std::string ServersWithout(const EngineContext& engine,
+                             bool ServerRecord::*feature) const override {
     std::string names;
     for (const auto& [id, record] : engine.cluster->state().servers()) {
       if (record.removed_ns != 0 || id == engine.cluster->self()) continue;
       const note::Status* const status = engine.cluster->servers().StatusOf(id);
-      if (!(status != nullptr ? status->server : record).has_queues)
+      if (!((status != nullptr ? status->server : record).*feature))
         names += (names.empty() ? "" : ", ") + record.name;
     }
     return names;

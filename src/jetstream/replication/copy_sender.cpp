@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/replica.h"
@@ -36,6 +37,10 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   static_assert(CopyPace::kBytesMax > CommitWindow::kBytesMax);
   constexpr uint64_t kRetainMs = 10'000;
   if (!replica_.group().applied().members.Has(request.member)) return true;
+  // It could not read the stream, and an earlier release would drop the list of objects.
+  if (const note::Status* const status = cluster_.servers().StatusOf(to);
+      !replica_.store().offload().empty() && (status == nullptr || !status->server.has_offload))
+    return true;
   const uint64_t bytes = std::min(request.bytes, CopyPace::kBytesMax);
   const store::MessageLog& log = *replica_.store().log();
   const store::SubjectFilter all;
@@ -44,7 +49,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   uint64_t at = log.Next(all, std::max<uint64_t>(request.next, 1));
   for (; at != 0 && messages.size() < bytes; at = log.Next(all, at + 1)) {
     store::StoredMessage message;
-    if (!log.Read(at, message)) {
+    if (!log.ReadHead(at, message)) {
       // Its removal, if it comes to that, must be committed first.
       if (replica_.leads()) {
         strand_.stream->DropDamaged(at);
@@ -55,7 +60,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
     }
     if (bytes <= CopyPace::kSmallBytes && message.headers.size() + message.body.size() > bytes)
       break;
-    messages.Add(op::Append{message});
+    message.stub_bytes ? messages.AddStub(message) : messages.Add(op::Append{message});
     strand_.steps += StepsFor(message.body.size());
     slice.YieldIfUsed();
   }
@@ -69,6 +74,10 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   if (at == 0) {
     copy.rest = replica_.store().Record();
     copy.rest->replica->member.set_position(replica_.group().applied());
+    // 0 lets the receiver share the claims. Those of a copied store are foreign to it as well.
+    if (auto& offload = copy.rest->offload;
+        offload && offload->store == strand_.engine.offload->StoreIdentity())
+      offload->store = 0;
     copy.ranges = replica_.store().Ranges();
     if (retain_until_ == kNotDue) replica_.group().Retain(applied);
     retain_until_ = replica_.now() + kRetainMs;

@@ -25,6 +25,8 @@ enum class Tag : uint8_t {
   // As 8 and 9, with a QueueRecord. 0.1.0 would skip that, and deliver out of order as a leader.
   kQueueConsumer = 12,
   kQueueChange = 13,
+  kOffload = 14,
+  kStub = 15,
 };
 
 struct OperationWriter {
@@ -49,6 +51,13 @@ struct OperationWriter {
 
   WireWriter wire;
 };
+
+bool ReadStub(WireReader& wire, store::StoredMessage& stub) {
+  uint64_t bytes = 0;
+  if (!wire.ReadAll(stub.sequence, stub.time_ns, stub.subject, stub.headers, bytes)) return false;
+  stub.stub_bytes = static_cast<uint32_t>(bytes);
+  return !stub.subject.empty() && stub.sequence <= StreamDraft::kSequenceMax && bytes <= INT32_MAX;
+}
 
 // False: the tag is that of no operation, or the rest is malformed.
 bool ReadOperation(Tag tag, WireReader& wire, Operation& out) {
@@ -104,6 +113,15 @@ void EntryWriter::AddDeletion(std::string_view consumer) {
   WireWriter(bytes_).WriteAll(Tag::kConsumerDeletion, consumer);
 }
 
+void EntryWriter::AddOffload(const OffloadChange& change) {
+  WireWriter(bytes_).WriteAll(Tag::kOffload, change);
+}
+
+void EntryWriter::AddStub(const store::StoredMessage& stub) {
+  WireWriter(bytes_).WriteAll(Tag::kStub, stub.sequence, stub.time_ns, stub.subject, stub.headers,
+                              stub.body_bytes());
+}
+
 void EntryWriter::AddTotals(const LogTotals& totals) {
   WireWriter(bytes_).WriteAll(Tag::kTotals, totals.messages, totals.bytes, totals.last_sequence,
                               totals.last_time_ns);
@@ -130,6 +148,14 @@ bool EntryReader::Read(std::string_view entry) {
     } else if (tag == Tag::kConsumerDeletion) {
       if (!wire.ReadAll(name)) return false;
       OnDeletion(name);
+    } else if (tag == Tag::kOffload) {
+      OffloadChange change;
+      if (!wire.ReadAll(change) || !change.folder.is_valid()) return false;
+      OnOffload(change);
+    } else if (tag == Tag::kStub) {
+      store::StoredMessage stub;
+      if (!ReadStub(wire, stub)) return false;
+      OnStub(stub);
     } else if (tag == Tag::kTotals) {
       LogTotals one;
       if (!wire.ReadAll(one.messages, one.bytes, one.last_sequence, one.last_time_ns)) return false;

@@ -29,6 +29,9 @@ class EntryWriter {
   void AddConsumer(const ConsumerRecord& consumer);
   void AddChange(std::string_view consumer, const ConsumerChange& change);
   void AddDeletion(std::string_view consumer);
+  void AddOffload(const OffloadChange& change);
+  /// Only in a copy.
+  void AddStub(const store::StoredMessage& stub);
   /// Ends an entry, so that a replica notices if it differs.
   void AddTotals(const LogTotals& totals);
   /// Leaves it empty.
@@ -55,6 +58,8 @@ class EntryReader {
   virtual void OnConsumer(ConsumerRecord&& /*consumer*/) {}
   virtual void OnChange(std::string_view /*consumer*/, const ConsumerChange& /*change*/) {}
   virtual void OnDeletion(std::string_view /*consumer*/) {}
+  virtual void OnOffload(const OffloadChange& /*change*/) {}
+  virtual void OnStub(const store::StoredMessage& /*stub*/) {}
   virtual void OnTotals(const LogTotals& /*totals*/) {}
 };
 

@@ -67,6 +67,7 @@ class EntryBuilder {
     entry_.AddDeletion(consumer);
     durables_changed_ = true;
   }
+  void AddOffload(const OffloadChange& change) { entry_.AddOffload(change); }
   /// Makes an entry necessary, even if nothing else changes.
   void AddTotals() { entry_.AddTotals(LogTotals::Of(store_.log()->state())); }
   /// Empty if nothing needs an entry.

@@ -33,7 +33,7 @@ void IdRecall::Continue() {
   Slice slice(strand_);
   for (uint64_t at = begin; (at = log.NextWithHeaders(at, known_from_)) != 0; ++at) {
     slice.YieldIfUsed();
-    if (!log.Read(at, message)) {
+    if (!log.ReadHead(at, message)) {
       retries_at_ = replica_.now() + kRetryMs;
       return;
     }

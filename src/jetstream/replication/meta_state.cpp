@@ -171,7 +171,7 @@ bool MetaState::Remove(const StreamKey& key) {
 void MetaState::Count(const Assignment& stream, int64_t sign) {
   // Placement has checked each reservation against a limit, but a registered stream may have any.
   constexpr int64_t kReservedMax = int64_t{1} << 50;
-  const int64_t bytes = std::clamp<int64_t>(stream.config.max_bytes, 0, kReservedMax);
+  const int64_t bytes = std::clamp<int64_t>(stream.config.local_max_bytes(), 0, kReservedMax);
   for (const ServerId server : stream.Servers()) {
     ServerLoad& load = loads_[server];
     load.streams += sign;

@@ -40,6 +40,7 @@ struct ServerRecord {
   int64_t removed_ns = 0;        // the record stays for a while, to keep the server out
   bool has_queues = false;       // order per key and dead letters; 0.1.0 lacks them
   uint64_t joined_revision = 0;  // when its store last became a member; 0.2.0 drops it
+  bool has_offload = false;      // it has a bucket
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -56,6 +57,7 @@ struct ServerRecord {
     field("removed", self.removed_ns);
     field("has_queues", self.has_queues);
     field.Optional("joined", self.joined_revision);
+    field.Optional("has_offload", self.has_offload);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };

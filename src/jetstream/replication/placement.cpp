@@ -7,6 +7,8 @@
 #include <absl/strings/ascii.h>
 #include <absl/strings/match.h>
 
+#include "jetstream/offload/offload_settings.h"
+
 namespace martlet::jetstream {
 namespace {
 
@@ -52,7 +54,7 @@ int64_t Placer::FreeBytes(const Assignment& stream, const ServerRecord& server) 
   const ServerLoad load = LoadOf(server.id());
   const auto before = state_.Find(stream.key);
   const int64_t own = before != nullptr && before->On(server.id()) != nullptr
-                          ? std::max<int64_t>(before->config.max_bytes, 0)
+                          ? before->config.local_max_bytes()
                           : 0;
   const int64_t others = (stream.in_memory() ? load.reserved_memory : load.reserved_store) - own;
   const int64_t limit = stream.in_memory() ? server.max_memory_bytes : server.max_store_bytes;
@@ -67,7 +69,7 @@ bool Placer::IsNearlyFull(const Assignment& stream, ServerId id) const {
   const bool memory = stream.in_memory();
   const int64_t limit =
       std::max<int64_t>(memory ? server.max_memory_bytes : server.max_store_bytes, 0);
-  const int64_t needed = std::max(stream.config.max_bytes, limit / 20);
+  const int64_t needed = std::max(stream.config.local_max_bytes(), limit / 20);
   return (memory ? used.memory_bytes : used.store_bytes) > limit - needed ||
          (!memory && used.disk_is_full);
 }
@@ -99,10 +101,12 @@ std::string Placer::Objection(const Assignment& stream, const ServerRecord& serv
     };
     if (own.empty() || std::ranges::any_of(chosen, is_same)) return "server tag not unique";
   }
+  if (!has_it && !server.has_offload && OffloadAfterNs(stream.config) > 0)
+    return "no jetstream.offload block";
   const auto before = state_.Find(stream.key);
-  const bool grows =
-      !has_it || before == nullptr || stream.config.max_bytes > before->config.max_bytes;
-  if (grows && FreeBytes(stream, server) < std::max<int64_t>(stream.config.max_bytes, 1)) {
+  const bool grows = !has_it || before == nullptr ||
+                     stream.config.local_max_bytes() > before->config.local_max_bytes();
+  if (grows && FreeBytes(stream, server) < std::max<int64_t>(stream.config.local_max_bytes(), 1)) {
     return "insufficient storage";
   }
   const bool is_full =
@@ -217,7 +221,7 @@ void Placer::Assign(Assignment& stream, const std::vector<ServerId>& chosen) {
     ++load.streams;
     if (stream.config.replicas > 1) ++load.replicated;
     (stream.in_memory() ? load.reserved_memory : load.reserved_store) +=
-        std::max<int64_t>(stream.config.max_bytes, 0);
+        stream.config.local_max_bytes();
   }
   SetPeers(std::move(peers), stream);
 }

@@ -86,14 +86,15 @@ void RaftHost::Close() {
   while (writer_.has_ready()) ResumeWrite();
 }
 
-void RaftHost::CloseLog() {
+bool RaftHost::CloseLog() {
   while (node_->is_writing()) written_.Wait();
   if (cluster_.is_started()) node_->CompactLog();
   if (!engine_.directory.NoteLogClosed() || raft::MergeLogs(*engine_.disk, engine_.random.Next()))
-    return;
+    return true;
   engine_.host.Report(
       base::LogLevel::kWarning,
       "JetStream leaves its store in a format that 0.1.0 cannot open: " + engine_.disk->error());
+  return false;
 }
 
 void RaftHost::OnNote(ServerId from, std::string_view bytes) {

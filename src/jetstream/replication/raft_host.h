@@ -35,8 +35,8 @@ class RaftHost final : private raft::Surroundings {
   /// Lets a write go as far as it can.
   void Close();
   /// After the last checkpoints. The last shard leaves a store that 0.1.0 can open. It waits for
-  /// the disk.
-  void CloseLog();
+  /// the disk. False: that has failed.
+  bool CloseLog();
 
  private:
   bool Send(raft::ServerId to, std::string_view frame) override {

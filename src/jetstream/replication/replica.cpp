@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "jetstream/account.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/strand.h"
 
@@ -205,6 +206,7 @@ void Replica::ScanDeadlines() {
 }
 
 void Replica::ApplyCommitted() {
+  constexpr uint64_t kSaveObjectsMs = 2000;  // blocks keep their bodies until then
   bool changes_messages = false;
   while (group_->has_next() && !is_malformed_ &&
          (leads() ? leadership.Holds() : files.failure().empty())) {
@@ -228,6 +230,7 @@ void Replica::ApplyCommitted() {
     }
     if (!store_->is_loaded()) files.NoteDisk(false);
     if (store_->head().config_version != config_version) List();
+    if (!store_->offload().is_saved()) files.SaveBy(now() + kSaveObjectsMs);
     if (store_->TakeErased()) cluster_.node().DrainLogSoon();
     if (!leads() && store_->wants_write()) files.NoteDisk(store_->Write());
   }
@@ -327,6 +330,7 @@ bool Replica::MoveAside(const std::string& directory) {
   StreamFiles& own = *store_->files();
   StreamRecord plain = {key_.account, store_->declared_ns(), store_->config()};
   plain.config.replicas = 1;
+  plain.offload = store_->offload().Record();
   // It has no consumers, so no other retention would keep its messages.
   plain.config.retention = Retention::kLimits;
   is_removed_ = store_->is_loaded() && store_->Save(false) && disk.MakeDirectory(directory) &&
@@ -357,6 +361,11 @@ bool Replica::Rejoin(ReplicaRecord head) {
 
 bool Replica::Remove(bool stream_is_deleted) {
   receiver.End();
+  if (stream_is_deleted && (store_->config().offloads() || !store_->offload().empty())) {
+    // Its latest claim may be among the entries that a start has not applied yet.
+    if (!leads()) ApplyWholeLog();
+    strand_.engine.offload->remover.Add(store_->offload());
+  }
   if (store_->files() != nullptr && !store_->files()->Remove()) return false;
   is_removed_ = true;
   if (!leads()) return true;

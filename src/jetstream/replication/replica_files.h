@@ -1,6 +1,7 @@
 // When a replica writes, checkpoints and tidies its files, and whether it can.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -20,6 +21,7 @@ class ReplicaFiles : private ReplicaPart {
 
   /// An entry is about to be applied.
   void PlanCheckpoint();
+  void SaveBy(uint64_t time_ms) { save_at_ = std::min(save_at_, time_ms); }
   /// After a failure it tries again once a second. Returns whether the files can be used.
   bool Recover();
   /// Whether something is due that Keep() cannot do while the log has uncommitted changes.

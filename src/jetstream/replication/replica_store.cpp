@@ -7,11 +7,14 @@
 #include "base/check.h"
 #include "base/shrink.h"
 #include "jetstream/headers.h"
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/stream/log_settings.h"
 #include "store/log_cut.h"
 #include "store/log_revert.h"
+#include "store/log_stubs.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -46,6 +49,8 @@ void ReplicaStore::SetRest(StreamRecord record) {
   config_ = std::move(record.config);
   config_.name = context_.name;
   created_ns_ = record.created_ns;
+  offload_ = OffloadState(std::move(record.offload));
+  if (!offload_.empty()) StreamOffload::Of(context_);
   head_ = std::move(record.replica).value_or(ReplicaRecord());
   consumers_.clear();
   changed_consumers_.reset();
@@ -59,7 +64,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
 }
 
 StreamRecord ReplicaStore::Record() const {
-  StreamRecord record = {context_.account_name, created_ns_, config_, head_};
+  StreamRecord record = {context_.account_name, created_ns_, config_, head_, offload_.Record()};
   record.replica->consumers.reserve(consumers_.size());
   for (const auto& [name, consumer] : consumers_) {
     record.replica->consumers.push_back(consumer.Record());
@@ -82,6 +87,7 @@ void ReplicaStore::SetLog(std::shared_ptr<store::MessageLog> log) {
   if (files_ == nullptr) return;
   cached_.emplace(context_.engine.cache, context_, *log_);
   log_->set_on_read([this] { context_.engine.cache.Use(*cached_); });
+  StreamOffload::Attach(context_, *log_);
 }
 
 void ReplicaStore::ConfigureLog() { jetstream::ConfigureLog(config_, &context_.engine, *log_); }
@@ -142,16 +148,46 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
   return is_valid;
 }
 
+bool ReplicaStore::RaiseFormat() {
+  return (!has_queues_ || context_.engine.RaiseQueueFormat()) &&
+         ((offload_.empty() && log_->offloaded_bytes() == 0) ||
+          context_.engine.offload->RaiseFormat());
+}
+
+void ReplicaStore::RememberId(const store::StoredMessage& message) {
+  if (part_ == Part::kLog &&
+      (!adds_copied_ || message.time_ns <= After(context_.now(), -config_.duplicate_window_ns)))
+    return;
+  const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
+  if (!id.empty()) recent_ids_.Add(id, message.sequence, message.time_ns);
+}
+
+void ReplicaStore::OnOffload(const OffloadChange& change) {
+  if (part_ == Part::kLog || files_ == nullptr) return;
+  if (change.folder.name.empty()) context_.engine.offload->remover.Add(offload_);
+  context_.engine.offload->Apply(change, offload_);
+  StreamOffload::Of(context_);
+}
+
+void ReplicaStore::OnStub(const store::StoredMessage& stub) {
+  if (!adds_copied_ || files_ == nullptr || !is_loaded_) return;
+  RememberId(stub);
+  stubs_.push_back(stub);
+  if (stubs_.size() == store::LogBlock::kEntriesMax) AppendStubs();
+}
+
+void ReplicaStore::AppendStubs() {
+  StreamOffload::Of(context_);
+  store::LogStubs(*log_).Append(std::exchange(stubs_, {}));
+}
+
 void ReplicaStore::OnOperation(const Operation& operation) {
   const auto* const append = std::get_if<op::Append>(&operation);
   if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
-  if (append != nullptr && !append->message.headers.empty() &&
-      (part_ != Part::kLog ||
-       (adds_copied_ &&
-        append->message.time_ns > After(context_.now(), -config_.duplicate_window_ns)))) {
-    const std::string_view id = HeaderOf(append->message.headers, "Nats-Msg-Id");
-    if (!id.empty()) recent_ids_.Add(id, append->message.sequence, append->message.time_ns);
-  }
+  if (append != nullptr && !append->message.headers.empty()) RememberId(append->message);
+  if (!stubs_.empty()) AppendStubs();
+  if (const auto* const erase = std::get_if<op::Erase>(&operation); erase && part_ != Part::kLog)
+    offload_.OnErased(erase->sequence);
   if (const auto* const remove = std::get_if<op::Remove>(&operation)) {
     if (const auto copy = undo_.extract(remove->sequence))
       undo_bytes_ -= CountedBytes(copy.mapped().size());
@@ -257,7 +293,7 @@ bool ReplicaStore::CommitSavepoint() {
 
 bool ReplicaStore::CommitLog(bool sync) {
   if (files_ == nullptr) return true;
-  if (!is_loaded_) return false;
+  if (!is_loaded_ || (log_->offloaded_bytes() > 0 && !RaiseFormat())) return false;
   CHECK(!has_uncommitted());
   savepoint_.reset();
   proposed_bytes_ = 0;
@@ -276,7 +312,12 @@ bool ReplicaStore::Save(bool twice) {
   if (files_ == nullptr) return true;
   if (!RaiseFormat() || !CommitLog(true)) return false;
   const StreamRecord record = Record();
-  if (!(twice ? files_->Save(record) : files_->SaveOnce(record))) return false;
+  // Damage to one file must not cost objects whose blocks have lost their bodies.
+  if (!(twice                 ? files_->Save(record)
+        : offload_.is_saved() ? files_->SaveOnce(record)
+                              : files_->SaveBoth(record)))
+    return false;
+  offload_.OnSaved();
   unsaved_bytes_ = 0;
   base::ShrinkToFit(unwritten_);
   return true;
@@ -350,13 +391,17 @@ bool ReplicaStore::AddCopied(std::string_view messages) {
   adds_copied_ = true;
   const bool is_valid = ApplyPart(messages, Part::kLog);
   adds_copied_ = false;
+  if (!stubs_.empty()) AppendStubs();
   return is_valid;
 }
 
 bool ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
   if (!RemoveOutside(ranges, /*writes=*/false)) return false;
   rest.config.storage = config_.storage;
+  if (rest.offload && rest.offload->store == 0)
+    rest.offload->store = context_.engine.offload->StoreIdentity();
   SetRest(std::move(rest));
+  offload_.MarkUnsaved();
   ConfigureLog();
   Reach(head_.totals);
   return true;

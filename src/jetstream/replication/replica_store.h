@@ -65,6 +65,7 @@ class ReplicaStore final : private EntryReader {
     return std::exchange(changed_consumers_, std::vector<std::string>());
   }
   StreamRecord Record() const;
+  OffloadState& offload() { return offload_; }
   /// Of the entries that it has applied in this run.
   RecentIds& recent_ids() { return recent_ids_; }
   /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
@@ -148,6 +149,8 @@ class ReplicaStore final : private EntryReader {
   void OnChange(std::string_view consumer, const ConsumerChange& change) override;
   void OnDeletion(std::string_view consumer) override;
   void OnTotals(const LogTotals& totals) override;
+  void OnOffload(const OffloadChange& change) override;
+  void OnStub(const store::StoredMessage& stub) override;
 
   bool ApplyPart(std::string_view entry, Part part);
   void SetRest(StreamRecord record);
@@ -161,7 +164,9 @@ class ReplicaStore final : private EntryReader {
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.
   size_t WriteBytes() const;
-  bool RaiseFormat() { return !has_queues_ || context_.engine.RaiseQueueFormat(); }
+  bool RaiseFormat();
+  void RememberId(const store::StoredMessage& message);
+  void AppendStubs();
   bool CommitLog(bool sync);
   bool CommitSavepoint();
 
@@ -173,6 +178,9 @@ class ReplicaStore final : private EntryReader {
   std::optional<std::vector<std::string>> changed_consumers_;
   SourcePositions positions_{std::nullopt};
   RecentIds recent_ids_;
+  OffloadState offload_;
+  std::vector<store::StoredMessage> stubs_;  // of the copy that is being read
+
   bool adds_copied_ = false;
   const std::unique_ptr<StreamFiles> files_;
   std::shared_ptr<store::MessageLog> log_;

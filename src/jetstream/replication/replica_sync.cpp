@@ -217,7 +217,8 @@ class ReplicaSync {
     if (old_files != nullptr && (!strand_.committer().Close() || !strand_.engine.keeper->Close())) {
       return Failed("begin");
     }
-    StreamRecord record = {key_.account, stream.created_ns(), stream.config(), Named({})};
+    StreamRecord record = {key_.account, stream.created_ns(), stream.config(), Named({}),
+                           stream.storage().offload().Record()};
     record.replica->totals = LogTotals::Of(stream.log().state());
     record.replica->sources = stream.storage().positions().Records();
     for (const auto& [name, consumer] : stream.consumers()) {

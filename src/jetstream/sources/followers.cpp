@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/strand.h"
@@ -136,7 +137,8 @@ void Followers::Read(FetchRequest& request, FetchReply& reply) {
       store::AppendRecord(message, std::nullopt, reply.records);
       ++reply.messages;
     } else if (at == 0 || log.read_refused()) {
-      if (reply.messages == 0) reply.error = origin.storage().ReadError();
+      if (reply.messages == 0 && !AwaitsBucket(context_))
+        reply.error = origin.storage().ReadError();
       break;
     } else if (!origin.DropDamaged(at)) {
       break;

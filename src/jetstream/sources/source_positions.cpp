@@ -55,7 +55,7 @@ bool SourcePositions::Load(const store::MessageLog& log, uint64_t whole, bool ha
   const store::SubjectFilter all;
   store::StoredMessage message;
   for (uint64_t at = log.Next(all, known + 1); at != 0; at = log.Next(all, at + 1)) {
-    if (!log.Read(at, message) || message.headers.empty()) continue;
+    if (!log.ReadHead(at, message) || message.headers.empty()) continue;
     SourceHeader header =
         ReadSourceHeaderOfAnyRelease(HeaderOf(message.headers, "Nats-Stream-Source"));
     if (header.sequence == 0) continue;

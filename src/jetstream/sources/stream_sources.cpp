@@ -65,7 +65,7 @@ std::string StreamSources::Recover() {
   const store::SubjectFilter all;
   store::StoredMessage message;
   for (uint64_t at = log_.Next(all, whole + 1); at != 0; at = log_.Next(all, at + 1)) {
-    if (log_.Read(at, message) && !HeaderOf(message.headers, "Nats-Stream-Source").empty()) {
+    if (log_.ReadHead(at, message) && !HeaderOf(message.headers, "Nats-Stream-Source").empty()) {
       stream_.Remove(at);
     }
   }

@@ -119,7 +119,7 @@ ApiError PublishChecks::CheckScheduler(std::string_view headers, std::string_vie
   if (!config_.allow_schedules) return {10188, "message schedules is disabled"};
   store::StoredMessage last;
   const uint64_t at = log_.Last(scheduler);
-  if (!log_.Read(at, last)) {
+  if (!log_.ReadHead(at, last)) {
     return at != 0 && log_.read_refused() ? StoreFailed("cannot read the schedule") : ApiError();
   }
   return HeaderOf(last.headers, "Nats-Schedule").empty() ? invalid : ApiError();
@@ -170,8 +170,9 @@ ApiError PublishChecks::CheckRoom(std::string_view subject, std::string_view hea
     return {};
   }
   store::StoredMessage oldest;
-  const bool makes_room = replaces && known != nullptr && log_.Read(known->first(), oldest) &&
-                          log_.SizeOf(oldest.subject, oldest.headers, oldest.body) >= size;
+  const bool makes_room =
+      replaces && known != nullptr && log_.ReadHead(known->first(), oldest) &&
+      log_.SizeOf(oldest.subject, oldest.headers, {}) + oldest.body_bytes() >= size;
   return makes_room ? ApiError() : StoreFailed("maximum bytes exceeded");
 }
 

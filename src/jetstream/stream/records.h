@@ -14,6 +14,7 @@
 #include "jetstream/consumer/key_list.h"
 #include "jetstream/consumer/pull_requests.h"
 #include "jetstream/fields.h"
+#include "jetstream/offload/offload_state.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/stream_config.h"
 #include "raft/types.h"
@@ -213,6 +214,7 @@ struct StreamRecord {
   int64_t created_ns = 0;
   StreamConfig config;
   std::optional<ReplicaRecord> replica = {};
+  std::optional<OffloadRecord> offload = {};
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -220,6 +222,7 @@ struct StreamRecord {
     field("created", self.created_ns);
     field("config", self.config);
     field.Optional("replica", self.replica);
+    field.Optional("offload", self.offload);
   }
 };
 

@@ -10,6 +10,7 @@
 #include "jetstream/headers.h"
 #include "jetstream/move/move_source.h"
 #include "jetstream/move/move_target.h"
+#include "jetstream/offload/stream_offload.h"
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
@@ -43,6 +44,7 @@ Stream::Stream(Account& account, Context& context, StreamConfig config,
 }
 
 Stream::~Stream() {
+  if (context_.offload != nullptr) context_.offload->OnStreamEnded();
   move_.reset();
   context_.stream = nullptr;
   account_.catalog().Add(&Totals::messages, -static_cast<int64_t>(counted_messages_));
@@ -183,12 +185,12 @@ void Stream::Recall(uint64_t ids_end) {
        (at = log_.NextWithHeaders(at, ids_end)) != 0; ++at) {
     slice.YieldIfUsed();
     ++context_.steps;
-    if (!log_.Read(at, message)) continue;
+    if (!log_.ReadHead(at, message)) continue;
     const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
     if (!id.empty()) writer_.ids().Add(id, at, message.time_ns);
   }
   writer_.IndexIds();
-  if (log_.Read(log_.state().last_sequence, message)) {
+  if (log_.ReadHead(log_.state().last_sequence, message)) {
     writer_.RecallLastId(HeaderOf(message.headers, "Nats-Msg-Id"));
   }
 }
@@ -196,6 +198,13 @@ void Stream::Recall(uint64_t ids_end) {
 bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
   if (IsHidden(sequence)) return false;
   if (log_.Read(sequence, message)) return true;
+  DropDamaged(sequence);
+  return false;
+}
+
+bool Stream::ReadHead(uint64_t sequence, store::StoredMessage& message) {
+  if (IsHidden(sequence)) return false;
+  if (log_.ReadHead(sequence, message)) return true;
   DropDamaged(sequence);
   return false;
 }
@@ -304,6 +313,7 @@ void Stream::ReportUsage() {
   tier_share_.Set(account_.catalog(), config_, state.bytes, consumers_.size());
   counted_messages_ = state.messages;
   counted_bytes_ = state.bytes;
+  if (context_.offload != nullptr) context_.offload->CountUsage();
 }
 
 }  // namespace martlet::jetstream

@@ -147,6 +147,7 @@ class Stream {
   bool HasHiddenRemovals() const { return IsHidden(removed_after_); }
   /// As the log's, but a message that turns out to be damaged is reported and removed.
   bool Read(uint64_t sequence, store::StoredMessage& message);
+  bool ReadHead(uint64_t sequence, store::StoredMessage& message);
   /// Adds a message without any check, then enforces the limits. Returns its sequence.
   uint64_t Append(std::string_view subject, std::string_view headers, std::string_view body,
                   int64_t time_ns, int64_t ttl_seconds);
@@ -169,6 +170,7 @@ class Stream {
   /// A backup is notified of each removed message, until it is removed itself.
   void AddBackup(StreamBackup& backup) { backups_.push_back(&backup); }
   void RemoveBackup(StreamBackup& backup) { std::erase(backups_, &backup); }
+  bool has_backups() const { return !backups_.empty(); }
 
   // For its consumers.
   /// The consumer needs the message no longer.

@@ -17,6 +17,9 @@
 
 namespace martlet::jetstream {
 
+inline constexpr const char* kOffloadAfterKey = "martlet.offload_after";
+inline constexpr const char* kOffloadRecallKey = "martlet.offload_recall";
+
 enum class Retention : uint8_t { kLimits, kInterest, kWorkQueue };
 enum class Discard : uint8_t { kOld, kNew };
 enum class Storage : uint8_t { kFile, kMemory };
@@ -193,6 +196,9 @@ struct StreamConfig {
   bool is_leaving() const { return Is(MoveStage::kCopying) || Is(MoveStage::kFrozen); }
   /// Whether requests are not for this copy.
   bool is_hidden() const { return Is(MoveStage::kFrozen) || Is(MoveStage::kIncoming); }
+  bool offloads() const { return !metadata.empty() && metadata.contains(kOffloadAfterKey); }
+  /// What it reserves on each of its servers.
+  int64_t local_max_bytes() const { return max_bytes <= 0 || offloads() ? 0 : max_bytes; }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {

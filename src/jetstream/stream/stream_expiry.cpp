@@ -115,7 +115,7 @@ uint64_t StreamExpiry::ExpiredUpTo(uint64_t sequence, int64_t time_ns, int64_t n
   const uint64_t end = log_.Next(store::SubjectFilter(),
                                  std::min(sequence + kSliceSteps, log_.state().last_sequence));
   store::StoredMessage message;
-  return stream_.Read(end, message) && message.time_ns >= time_ns &&
+  return stream_.ReadHead(end, message) && message.time_ns >= time_ns &&
                  After(message.time_ns, config_.max_age_ns) <= now_ns
              ? end
              : 0;
@@ -135,7 +135,7 @@ int64_t StreamExpiry::ExpireByAge(int64_t now_ns) {
     if (!slice.has_room()) return now_ns;
     if (at <= expired_up_to && (!may_have_ttls || !log_.HasHeaders(at))) {
       stream_.Remove(at);
-    } else if (stream_.Read(at, message)) {
+    } else if (stream_.ReadHead(at, message)) {
       context_.steps += StepsFor(message.body.size());
       const int64_t due = After(message.time_ns, config_.max_age_ns);
       if (due > now_ns) return due;
@@ -177,7 +177,7 @@ int64_t StreamExpiry::ExpireByTtl(int64_t now_ns) {
 
 void StreamExpiry::Expire(uint64_t sequence) {
   store::StoredMessage message;
-  if (!stream_.Read(sequence, message)) return;
+  if (!stream_.ReadHead(sequence, message)) return;
   context_.steps += StepsFor(message.body.size());
   const std::string subject(message.subject);
   const bool leaves_marker = config_.marker_ttl_ns > 0 &&

@@ -116,9 +116,11 @@ bool StreamFiles::MakeUnfinished() {
 bool StreamFiles::Finish() { return disk_.Remove(Path() + "/" + kUnfinished) && SyncNames(); }
 
 bool StreamFiles::Save(const StreamRecord& record) {
-  return stream_.SaveTwice(TextOf(record)) && SyncNames() && disk_.SyncDirectory(kStreams) &&
+  return SaveBoth(record) && SyncNames() && disk_.SyncDirectory(kStreams) &&
          disk_.SyncDirectory(".");
 }
+
+bool StreamFiles::SaveBoth(const StreamRecord& record) { return stream_.SaveTwice(TextOf(record)); }
 
 bool StreamFiles::SaveOnce(const StreamRecord& record) {
   return stream_.Save(TextOf(record), true);

@@ -57,6 +57,8 @@ class StreamFiles {
   bool Save(const StreamRecord& record);
   /// With one sync instead of five. Damage to one file then brings back the record before.
   bool SaveOnce(const StreamRecord& record);
+  /// With two syncs, for a stream that was saved before.
+  bool SaveBoth(const StreamRecord& record);
   /// Removes the checkpoints whose content a replica has in its record, as far as the disk allows.
   void RemovePlainParts();
   /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be

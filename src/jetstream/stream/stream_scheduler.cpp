@@ -24,7 +24,7 @@ void StreamScheduler::Recall() {
   for (const uint64_t last : log_.LastOfEach({})) {
     slice.YieldIfUsed();
     ++context_.steps;
-    if (!log_.HasHeaders(last) || !log_.Read(last, message) ||
+    if (!log_.HasHeaders(last) || !log_.ReadHead(last, message) ||
         HeaderOf(message.headers, "Nats-Schedule").empty())
       continue;
     ApiError error;
@@ -54,7 +54,7 @@ void StreamScheduler::RecallFirings(const std::string& target, std::set<uint64_t
     for (uint64_t at = begin; (at = log_.Next(filter, at)) != 0 && at < end; ++at) {
       slice.YieldIfUsed();
       ++context_.steps;
-      if (!log_.HasHeaders(at) || !log_.Read(at, message)) continue;
+      if (!log_.HasHeaders(at) || !log_.ReadHead(at, message)) continue;
       const std::string scheduler(HeaderOf(message.headers, "Nats-Scheduler"));
       const Schedules::Entry* const entry = schedules_.Find(scheduler);
       if (entry == nullptr || entry->sequence > at || !schedules.contains(entry->sequence))

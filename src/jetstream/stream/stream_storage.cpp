@@ -6,6 +6,8 @@
 #include <string>
 
 #include "jetstream/account.h"
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/stream/log_settings.h"
 #include "jetstream/stream/stream.h"
 
@@ -28,12 +30,14 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
   if (files_ == nullptr) return;
   log_.UseJournal(*context_.engine.journal);
   log_.set_on_read([this] { NoteCacheUse(); });
+  StreamOffload::Attach(context_, log_);
 }
 
 void StreamStorage::Configure() {
   const bool compresses = config_.compression == Compression::kS2;
   const bool begins_paging = !log_.pager().is_enabled() && PagesOldBlocks(config_);
   ConfigureLog(config_, &context_.engine, log_);
+  if (config_.offloads()) StreamOffload::Of(context_);
   // The search for waste finds the blocks that were full before.
   if ((compresses || begins_paging) && files_ != nullptr && log_.state().messages > 0)
     housekeeper_.OnRemoved();
@@ -51,7 +55,7 @@ bool StreamStorage::ScanDeadlines(int64_t now_ns) {
   NoteRemoval();  // rows may be outdated afterwards
   const std::vector<uint64_t> unread = log_.ScanDeadlines(now_ns, now_ns + kReadRetryNs);
   store::StoredMessage message;
-  for (const uint64_t sequence : unread) stream_.Read(sequence, message);
+  for (const uint64_t sequence : unread) stream_.ReadHead(sequence, message);
   return unread.empty();
 }
 
@@ -84,14 +88,39 @@ bool StreamStorage::Load() {
 bool StreamStorage::Save(const StreamConfig& config) {
   if (files_ == nullptr) return true;
   // A start looks for copies only behind what the positions know.
-  return (config.sources.empty() || positions_.Save(log_, true)) &&
-         files_->Save({stream_.account().name(), stream_.created_ns(), config});
+  return (config.sources.empty() || positions_.Save(log_, true)) && files_->Save(Record(config));
 }
 
-bool StreamStorage::RemoveFiles() { return files_ == nullptr || files_->Remove(); }
+StreamRecord StreamStorage::Record(const StreamConfig& config) const {
+  return {stream_.account().name(), stream_.created_ns(), config, std::nullopt, offload_.Record()};
+}
+
+bool StreamStorage::RemoveFiles() {
+  return files_ == nullptr || context_.engine.offload->remover.AddAround(
+                                  offload_, files_->id(), [this] { return files_->Remove(); });
+}
+
+void StreamStorage::SetOffload(std::optional<OffloadRecord> record) {
+  if (!record) return;
+  offload_ = OffloadState(std::move(record));
+  // After a kill, only the page cache may have it.
+  if (!files_->copies_agree()) offload_.MarkUnsaved();
+  StreamOffload::Of(context_);
+}
+
+bool StreamStorage::SaveOffload() {
+  if (!files_->SaveBoth(Record(config_))) return false;
+  offload_.OnSaved();
+  return true;
+}
+
+void StreamStorage::EraseOffloaded(uint64_t sequence) {
+  if (context_.offload != nullptr) context_.offload->OnErased(sequence);
+}
 
 void StreamStorage::NoteUnreadable(uint64_t sequence) {
-  if (std::abs(context_.now() - unreadable_logged_ns_) < 60 * kSecondNs) return;
+  if (AwaitsBucket(context_) || std::abs(context_.now() - unreadable_logged_ns_) < 60 * kSecondNs)
+    return;
   unreadable_logged_ns_ = context_.now();
   context_.host.Report(base::LogLevel::kError,
                        "JetStream cannot read message " + std::to_string(sequence) + " of '" +

@@ -37,7 +37,7 @@ class StreamStorage {
   /// For what a crash has left, which is no operation: another copy of the stream does not have it.
   store::MessageLog& log_to_repair() { return log_; }
   /// For a replica that takes the log over.
-  std::shared_ptr<store::MessageLog> shared_log() const { return own_log_; }
+  const std::shared_ptr<store::MessageLog>& shared_log() const { return own_log_; }
   /// Null if the stream is in memory, or its replica keeps the files.
   const StreamFiles* files() const { return files_.get(); }
   SourcePositions& positions() { return positions_; }
@@ -65,6 +65,10 @@ class StreamStorage {
   /// Puts the configuration where a start finds it.
   bool Save(const StreamConfig& config);
   bool RemoveFiles();
+  /// Empty if its replica keeps the files.
+  OffloadState& offload() { return offload_; }
+  void SetOffload(std::optional<OffloadRecord> record);
+  bool SaveOffload();
   /// For a request whose store::ReadCheck has failed.
   ApiError ReadError() const { return {10051, context_.disk->error(), 500}; }
   /// Logs a refused read, at most once a minute: every reader tries again each second.
@@ -75,6 +79,7 @@ class StreamStorage {
   /// Changes the log, and asks for a commit at the end of the turn.
   template <class Op>
   void Perform(const Op& operation) {
+    if constexpr (std::is_same_v<Op, op::Erase>) EraseOffloaded(operation.sequence);
     OperationTarget(log_, positions_)(operation);
     if constexpr (std::is_same_v<Op, op::Erase>) erases_ |= !log_.is_erased();
     Change();
@@ -84,6 +89,12 @@ class StreamStorage {
   /// Asks for a commit that puts into the files what only the journal has.
   void WantWrites() {
     if (!log_.has_late_writes()) return;
+    log_.WantWrites();
+    Change();
+  }
+  /// The same, and that commit syncs.
+  void WantSync() {
+    wants_sync_ = true;
     log_.WantWrites();
     Change();
   }
@@ -119,6 +130,8 @@ class StreamStorage {
  private:
   bool Conclude(bool stored);
   bool FinishErasure();
+  void EraseOffloaded(uint64_t sequence);
+  StreamRecord Record(const StreamConfig& config) const;
   void NoteCacheUse() { context_.engine.cache.Use(cached_); }
 
   Stream& stream_;
@@ -128,6 +141,7 @@ class StreamStorage {
   const std::shared_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   SourcePositions positions_;
+  OffloadState offload_;
   Housekeeper housekeeper_{context_, *this};
   StreamCache::Entry cached_{context_.engine.cache, context_, log_};
   bool changed_ = false;  // since the last commit

@@ -311,7 +311,7 @@ bool StreamWriter::IsOverServerLimit() const {
   const Totals& totals = context_.engine.directory.totals();
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = config_.storage == Storage::kMemory;
-  return (memory ? totals.memory : totals.store) + UncountedBytes() >
+  return (memory ? totals.memory.load() : totals.local_store()) + UncountedBytes() >
          (memory ? server.max_memory_bytes : server.max_store_bytes);
 }
 

@@ -5,6 +5,8 @@
 #include "handover/fields.h"
 #include "jetstream/account.h"
 #include "jetstream/journal_keeper.h"
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strands.h"
@@ -115,6 +117,9 @@ bool EngineHandover::has_handed_over() const {
   if (engine_.supercluster != nullptr && !engine_.supercluster->is_idle()) return false;
   return engine_.cluster == nullptr ||
          (engine_.cluster->has_handed_over() && engine_.strands->AllOf([](Strand& strand) {
+           if (strand.stream == nullptr && strand.offload != nullptr &&
+               strand.offload->reader().has_parked())
+             return false;
            return strand.replica == nullptr || !strand.replica->relay.is_active();
          }));
 }
@@ -132,8 +137,8 @@ void EngineHandover::Release() {
 }
 
 bool EngineHandover::is_idle() const {
-  if (engine_.strands->queued_bytes > 0 || engine_.loader->is_loading() ||
-      !engine_.disk_failure.empty() ||
+  if (engine_.strands->queued_bytes > 0 || engine_.offload->parked_gets > 0 ||
+      engine_.loader->is_loading() || !engine_.disk_failure.empty() ||
       (engine_.supercluster != nullptr && !engine_.supercluster->is_idle()) ||
       (engine_.cluster != nullptr &&
        (engine_.cluster->router().kept() > 0 || engine_.cluster->receipts().needs_flush()))) {

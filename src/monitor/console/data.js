@@ -21,6 +21,7 @@
  * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
  *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
  *   consumers: Consumer[], first_seq?: number, last_seq?: number, num_subjects?: number,
+ *   offload?: {local_bytes: number, offloaded_bytes: number, recalling?: boolean, error?: string, cleanup_error?: string},
  *   sources?: {name: string, lag: number}[], config?: Record<string, unknown>}} Stream
  * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
  *   stop_reasons: Diagnosis[], peers: Peer[], gateways: Gateway[], leafnodes: number, links: Link[],

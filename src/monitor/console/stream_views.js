@@ -164,6 +164,9 @@ export function streamView(model) {
     html("div", { class: "tiles" },
       tile("Messages", format.exact(one.messages)),
       tile("Size", format.bytes(one.bytes)),
+      ...(one.offload
+        ? [tile("Local", format.bytes(one.offload.local_bytes)), tile("Offloaded", format.bytes(one.offload.offloaded_bytes))]
+        : []),
       tile("Subjects", format.exact(one.num_subjects ?? NaN)),
       tile("Consumers", format.exact(one.consumer_count)),
       tile("Greatest lag", format.exact(lag))),
@@ -176,6 +179,9 @@ export function streamView(model) {
       ["Followers", one.followers.length > 0 ? followers(one) : "None"],
       ["First sequence", format.exactOrNothing(one.first_seq)],
       ["Last sequence", format.exactOrNothing(one.last_seq)],
+      ...(one.offload
+        ? [["Offload", one.offload.error ?? one.offload.cleanup_error ?? (one.offload.recalling ? "Recalling" : "Working")]]
+        : []),
       ...(one.sources ?? []).map((source) => [`Behind ${source.name}`, format.exact(source.lag)]),
     ])),
     ...configuration(one.config),

@@ -35,6 +35,8 @@ class DiskRequests final : public store::FileIo {
 
   /// Once in each turn.
   void RunCompletions() { helpers_.RunCompletions(); }
+  /// From any thread.
+  void WakeLoop() const { helpers_.WakeLoop(); }
   /// Whether the disk has left a request unanswered for two seconds.
   bool is_hung();
   uint64_t sync_us() const override { return syncs_.typical_us(); }

@@ -167,6 +167,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Resume(const jetstream::Sender& sender) override;
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
+  void WakeFromThread() override { requests_.WakeLoop(); }
   bool SendFrame(uint64_t server, std::string_view frame) override;
   void SetConnected(uint64_t server, bool is_connected) override;
   std::string WantCluster() override;
@@ -180,9 +181,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool engine_works() const {
     return engine_ != nullptr && !handover_.awaits_engine() && !awaits_mesh_;
   }
-  bool has_calls() const {
-    return is_clustered_ && engine_works() && directory_.WaitingCalls(stream_shard()) > 0;
-  }
+  bool has_calls() const { return engine_works() && directory_.WaitingCalls(stream_shard()) > 0; }
   unsigned stream_shard() const { return context_.shard - first_shard_; }
   bool takes_frames() const { return is_member() && !is_muted_ && !handover_.awaits_engine(); }
   void OnFrame(std::string_view frame);

@@ -9,36 +9,44 @@
 #include <unistd.h>
 
 #include "libc/wrap.h"
+#include "os/bucket.h"
 
 namespace martlet::simulator {
 namespace {
 
-FileSystem& Disk() { return Process::Current().host.disk; }
+FileSystem& Disk(std::string_view path = {}) {
+  return path.starts_with(Bucket::kPath) ? Bucket::Get().disk : Process::Current().host.disk;
+}
+
+bool FailsInBucket(std::string_view path, bool is_read = false) {
+  return path.starts_with(Bucket::kPath) && !Bucket::Get().Admits(is_read);
+}
 
 FileSystem::Place PlaceAt(int fd, std::string_view path) {
   const std::shared_ptr<DiskFile> from = FileAt<DiskFile>(fd);
-  return Disk().Find(from == nullptr ? nullptr : &from->inode(),
-                     path == "/proc/self/exe" ? kProgramPath : path);
+  return Disk(path).Find(from == nullptr ? nullptr : &from->inode(),
+                         path == "/proc/self/exe" ? kProgramPath : path);
 }
 
 // 0, or why no file can get this name.
-int CheckNew(const FileSystem::Place& place) {
+int CheckNew(FileSystem& disk, const FileSystem::Place& place) {
   if (place.inode != nullptr) return -EEXIST;
   if (place.directory == nullptr) return -ENOENT;
-  return Disk().TakePages(1) ? 0 : -ENOSPC;
+  return disk.TakePages(1) ? 0 : -ENOSPC;
 }
 
 int OpenAt(int fd, const char* path, int flags) {
-  if ((flags & O_CREAT) != 0) Disk().AwaitDisk();
+  if (FailsInBucket(path, (flags & (O_CREAT | O_DIRECTORY)) == 0)) return ToErrno(-EIO);
+  if ((flags & O_CREAT) != 0) Disk(path).AwaitDisk();
   FileSystem::Place place = PlaceAt(fd, path);
   if ((flags & O_CREAT) != 0 && (place.inode == nullptr || (flags & O_EXCL) != 0)) {
-    if (const int error = CheckNew(place)) return ToErrno(error);
-    place.inode = &Disk().Create(place, false);
+    if (const int error = CheckNew(Disk(path), place)) return ToErrno(error);
+    place.inode = &Disk(path).Create(place, false);
   }
   if (place.inode == nullptr) return ToErrno(-ENOENT);
   if ((flags & O_DIRECTORY) != 0 && !place.inode->is_directory) return ToErrno(-ENOTDIR);
   if ((flags & O_ACCMODE) != O_RDONLY && place.inode->is_directory) return ToErrno(-EISDIR);
-  const auto file = std::make_shared<DiskFile>(Disk(), *place.inode);
+  const auto file = std::make_shared<DiskFile>(Disk(path), *place.inode);
   if ((flags & O_TRUNC) != 0) file->Resize(0);
   return Process::Current().Open(file, (flags & O_CLOEXEC) != 0);
 }
@@ -120,10 +128,10 @@ WRAP(closedir, int, void* stream) {
 }
 
 WRAP(mkdirat, int, int fd, const char* path) {
-  Disk().AwaitDisk();
+  Disk(path).AwaitDisk();
   const FileSystem::Place place = PlaceAt(fd, path);
-  if (const int error = CheckNew(place)) return ToErrno(error);
-  Disk().Create(place, true);
+  if (const int error = CheckNew(Disk(path), place)) return ToErrno(error);
+  Disk(path).Create(place, true);
   return 0;
 }
 
@@ -131,7 +139,7 @@ WRAP(linkat, int, int from_fd, const char* from, int to_fd, const char* to) {
   Disk().AwaitDisk();
   Inode* const inode = PlaceAt(from_fd, from).inode;
   const FileSystem::Place place = PlaceAt(to_fd, to);
-  if (const int error = inode == nullptr ? -ENOENT : CheckNew(place)) return ToErrno(error);
+  if (const int error = inode == nullptr ? -ENOENT : CheckNew(Disk(), place)) return ToErrno(error);
   Disk().SetNames({{place, inode}});
   return 0;
 }
@@ -148,13 +156,14 @@ WRAP(renameat, int, int from_fd, const char* from, int to_fd, const char* to) {
 }
 
 WRAP(unlinkat, int, int fd, const char* path, int flags) {
-  Disk().AwaitDisk();
+  if (FailsInBucket(path)) return ToErrno(-EIO);
+  Disk(path).AwaitDisk();
   const FileSystem::Place place = PlaceAt(fd, path);
   if (place.inode == nullptr) return ToErrno(-ENOENT);
   if (place.inode->is_directory != (flags == AT_REMOVEDIR))
     return ToErrno(place.inode->is_directory ? -EISDIR : -ENOTDIR);
   if (!place.inode->entries.empty()) return ToErrno(-ENOTEMPTY);
-  Disk().SetNames({{place, nullptr}});
+  Disk(path).SetNames({{place, nullptr}});
   return 0;
 }
 
@@ -166,7 +175,11 @@ WRAP(unlink, int, const char* path) { return ::unlinkat(AT_FDCWD, path, 0); }
 
 WRAP(fsync, int, int fd) {
   return With<DiskFile>(fd, [](const DiskFile& file) {
-    Disk().Sync(file.inode());
+    if (&file.disk() != &Disk() && FailsInBucket(Bucket::kPath)) {
+      if (file.inode().pages.size() < 2) return -EIO;
+      file.inode().pages.erase(1);  // damage that it does not report
+    }
+    file.disk().Sync(file.inode());
     return 0;
   });
 }

@@ -148,6 +148,7 @@ WRAP(sched_getaffinity, int, pid_t, size_t bytes, cpu_set_t* cpus) {
 WRAP(sched_setaffinity, int) { return 0; }
 WRAP(sched_setscheduler, int) { return 0; }
 WRAP(sched_getscheduler, int) { return SCHED_OTHER; }
+WRAP(setpriority, int) { return 0; }
 WRAP(prctl, int) { return 0; }
 WRAP(setrlimit64, int) { return 0; }
 WRAP(sysconf, long, int name) { return name == _SC_PHYS_PAGES ? 1 << 20 : RealSysconf(name); }

@@ -75,6 +75,7 @@ class DiskFile final : public File {
   DiskFile(FileSystem& disk, Inode& inode) : File(kKind), disk_(disk), inode_(inode) {}
 
   Inode& inode() const { return inode_; }
+  FileSystem& disk() const { return disk_; }
   int64_t Read(std::span<char> into) override;
   int64_t Write(std::string_view bytes) override;
   int64_t ReadAt(uint64_t offset, std::span<char> into) override;

@@ -18,12 +18,13 @@ void ComeAndGo(const World& world, Chance& chance, NatsClient& client) {
   }
 }
 
-std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name) {
+std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
+                                const std::string& consumer) {
   constexpr int64_t kBatch = 200;
-  NatsClient client(world, chance, "read-" + name);
-  client.CreateConsumer(name, "replay", R"("ack_policy":"none")");
+  NatsClient client(world, chance, consumer + "-" + name);
+  client.CreateConsumer(name, consumer, R"("ack_policy":"none")");
   for (std::vector<Message> messages;;) {
-    const std::vector<Message> batch = client.Fetch(name + ".replay", kBatch, kSecond);
+    const std::vector<Message> batch = client.Fetch(name + "." + consumer, kBatch, kSecond);
     if (batch.empty()) return messages;
     messages.insert(messages.end(), batch.begin(), batch.end());
   }

@@ -19,6 +19,7 @@ void RunLifeCycle(World& world, Chance& chance);
 void RunDashboard(World& world, Chance& chance);
 void RunFailover(World& world, Chance& chance);
 void RunNames(World& world, Chance& chance);
+void RunOffload(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
 
 struct Workload {
@@ -37,12 +38,14 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"mqtt", RunMqtt},
                                                             {"names", RunNames},
                                                             {"failover", RunFailover},
-                                                            {"dashboard", RunDashboard}});
+                                                            {"dashboard", RunDashboard},
+                                                            {"offload", RunOffload}});
 
 /// The operator then moves and scales it.
 void CreateStream(World& world, Chance& chance, const World::Stream& stream);
 /// REQUIRES: the world is calm.
-std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name);
+std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
+                                const std::string& consumer = "replay");
 
 /// So long a new subscription may take to be known on all servers.
 inline constexpr Time kInterestTime = 2 * kSecond;

@@ -1,0 +1,56 @@
+// Signed HTTP requests through libcurl, which is loaded at the first use.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include "bucket/bucket.h"
+#include "bucket/credentials.h"
+
+namespace martlet::bucket {
+
+struct HttpRequest {
+  std::string method;
+  std::string url;  // it is signed as it is, so its query is sorted and encoded
+  std::vector<std::string> headers = {};
+  std::span<const std::string> body = {};
+  size_t response_bytes_max = size_t{8} << 20;
+};
+
+/// Fails if libcurl is missing or too old.
+absl::Status LoadCurl();
+
+/// Keeps its connection between requests, verifies TLS, and follows no redirect.
+///
+/// Thread: one.
+class CurlSession {
+ public:
+  /// REQUIRES: LoadCurl() has succeeded.
+  CurlSession(const std::string& region, std::string ca_file, const Cancelled& cancelled);
+  ~CurlSession();
+  CurlSession(const CurlSession&) = delete;
+  CurlSession& operator=(const CurlSession&) = delete;
+
+  /// Returns the HTTP status. After kUnavailable another attempt may succeed.
+  absl::StatusOr<int64_t> Send(const HttpRequest& request, const Credentials& credentials,
+                               std::string& response);
+  /// For a value in a query.
+  std::string Escape(const std::string& text);
+
+ private:
+  absl::StatusOr<int64_t> Perform();
+
+  const std::string signer_;
+  const std::string ca_file_;
+  const Cancelled& cancelled_;
+  void* const multi_;
+  void* const easy_;
+};
+
+}  // namespace martlet::bucket

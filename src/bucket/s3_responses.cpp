@@ -1,0 +1,68 @@
+#include "bucket/s3_responses.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <utility>
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_replace.h>
+
+namespace martlet::bucket {
+namespace {
+
+// The text of the next element of that name, behind which `xml` then begins. The few that are
+// needed have neither attributes nor children.
+std::optional<std::string> TakeElement(std::string_view& xml, const std::string& name) {
+  const size_t begin = xml.find("<" + name + ">");
+  const size_t end = xml.find("</" + name + ">", begin);
+  if (end == xml.npos) return std::nullopt;
+  const std::string text(xml.substr(0, end).substr(begin + name.size() + 2));
+  xml.remove_prefix(end);
+  return absl::StrReplaceAll(
+      text, {{"&amp;", "&"}, {"&lt;", "<"}, {"&gt;", ">"}, {"&quot;", "\""}, {"&apos;", "'"}});
+}
+
+std::string FirstElement(std::string_view xml, const std::string& name) {
+  return TakeElement(xml, name).value_or("");
+}
+
+const char* HintFor(int64_t http_status, const std::string& code) {
+  if (code == "RequestTimeTooSkewed") return "; set this host's clock";
+  if (code == "ExpiredToken") return "; renew the credentials";
+  if (code == "AuthorizationHeaderMalformed" || http_status / 100 == 3)
+    return "; check region and endpoint";
+  return http_status == 403 ? "; check the credentials and the bucket's policy" : "";
+}
+
+}  // namespace
+
+std::optional<ListPage> ParseListPage(std::string_view xml) {
+  const std::string truncated = FirstElement(xml, "IsTruncated");
+  ListPage page;
+  if (truncated == "true") page.next_token = FirstElement(xml, "NextContinuationToken");
+  if (xml.find("</ListBucketResult>") == xml.npos ||
+      (truncated != "false" && page.next_token.empty()))
+    return std::nullopt;
+  while (std::optional<std::string> key = TakeElement(xml, "Key"))
+    page.keys.push_back(*std::move(key));
+  return page;
+}
+
+absl::Status StatusOfResponse(int64_t http_status, std::string_view body) {
+  constexpr size_t kCodeBytesMax = 64;
+  constexpr std::array<int64_t, 6> kTransient = {408, 429, 500, 502, 503, 504};
+  if (http_status / 100 == 2) return absl::OkStatus();
+  std::string code = FirstElement(body, "Code").substr(0, kCodeBytesMax);
+  std::erase_if(code, [](char c) { return !absl::ascii_isalnum(static_cast<unsigned char>(c)); });
+  const std::string text =
+      absl::StrCat("HTTP ", http_status, code.empty() ? "" : " ", code, HintFor(http_status, code));
+  if (std::ranges::count(kTransient, http_status) > 0 || code == "RequestTimeout" ||
+      code == "SlowDown")
+    return absl::UnavailableError(text);
+  if (http_status == 416) return absl::DataLossError("the object is truncated");
+  return code == "NoSuchKey" ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);
+}
+
+}  // namespace martlet::bucket

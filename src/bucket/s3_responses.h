@@ -1,0 +1,26 @@
+// What the responses of S3 mean. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <absl/status/status.h>
+
+namespace martlet::bucket {
+
+struct ListPage {
+  std::vector<std::string> keys;
+  std::string next_token;  // empty: it is the last page
+};
+
+/// Of ListObjectsV2. Nothing: it is malformed or cut off, which must not pass for an empty list.
+std::optional<ListPage> ParseListPage(std::string_view xml);
+
+/// kUnavailable if AWS's standard retry mode would repeat the request. Of the body it takes only
+/// the error code, because the rest may echo the request with its session token.
+absl::Status StatusOfResponse(int64_t http_status, std::string_view body);
+
+}  // namespace martlet::bucket

@@ -1,0 +1,116 @@
+#include "jetstream/offload/offload_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <absl/strings/str_cat.h>
+
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+OffloadReader::OffloadReader(Context& context)
+    : OffloadPart(context), waiter_(std::make_shared<std::function<void()>>([this] {
+        retry_at_ms_ = 0;
+        context_.WantWork();
+      })) {}
+
+OffloadReader::~OffloadReader() { shard_.parked_gets -= parked_.size(); }
+
+bool OffloadReader::Fail(const std::string& why) {
+  is_waiting_ = false;
+  failed_at_ms_ = now_ms();
+  context_.disk->SetError(error_ = why, 0);
+  return false;
+}
+
+std::string OffloadReader::error() const {
+  constexpr uint64_t kShownMs = 15'000;
+  return now_ms() < failed_at_ms_ + kShownMs ? error_ : "";
+}
+
+std::shared_ptr<const ChunkCache::Content> OffloadReader::Fetch(const OffloadObject& object,
+                                                                const ChunkPlace* place) {
+  constexpr uint64_t kRoomMs = 25;  // nothing tells when the cache has room again
+  ChunkCache::Found found = shard_.cache.Get(state().folder(), object, place, waiter_);
+  if (!found.error.empty()) {
+    Fail(found.error);
+  } else if (found.content == nullptr) {
+    is_waiting_ = true;
+    waits_at_errors_ = log().read_errors() + 1;
+    WakeAt(retry_at_ms_ = std::min(retry_at_ms_, now_ms() + kRoomMs));
+    context_.disk->SetError("the bucket has not answered in time", 0);
+  }
+  return std::move(found.content);
+}
+
+bool OffloadReader::Read(uint64_t sequence, store::StoredMessage& message) {
+  is_waiting_ = false;
+  if (present_ != nullptr && present_->chunk.Find(sequence, message)) return true;
+  const auto lacks = [&] { return Fail(absl::StrCat("no object has message ", sequence)); };
+  const OffloadObject* const object = has_log() ? state().Find(sequence) : nullptr;
+  if (object == nullptr) return lacks();
+  const auto head = Fetch(*object, nullptr);
+  if (head == nullptr) return false;
+  const auto place = std::ranges::lower_bound(head->index, sequence, {}, &ChunkPlace::last);
+  const auto at = static_cast<size_t>(place - head->index.begin());
+  present_ = Fetch(*object, &*place);
+  const uint64_t previous = at > 0                               ? place[-1].last
+                            : object == state().objects().data() ? 0
+                                                                 : object[-1].last;
+  ReadAhead(object, at + 1, ChunksAhead(previous, place->last));
+  return present_ != nullptr && (present_->chunk.Find(sequence, message) || lacks());
+}
+
+// It grows while a reader goes from one chunk to the next, so that a lone get fetches only its own.
+size_t OffloadReader::ChunksAhead(uint64_t previous_last, uint64_t last) {
+  constexpr size_t kAheadMax = 24;
+  constexpr size_t kRunsMax = 64;
+  const auto before = runs_.extract(previous_last);
+  if (runs_.size() >= kRunsMax) runs_.clear();
+  size_t& ahead = runs_[last];
+  return before ? ahead = std::min(3 * before.mapped() + 2, kAheadMax) : 0;
+}
+
+void OffloadReader::ReadAhead(const OffloadObject* object, size_t from, size_t chunks) {
+  // What does not fit would be evicted before it is read.
+  const auto readers = std::ranges::count_if(runs_, [](const auto& run) { return run.second > 0; });
+  size_t room = shard_.cache.capacity() / (1 + static_cast<size_t>(readers));
+  for (; chunks > 0 && object <= &state().objects().back(); ++object, from = 0) {
+    const auto head = shard_.cache.Get(state().folder(), *object, nullptr, nullptr).content;
+    if (head == nullptr) return;
+    for (; chunks > 0 && from < head->index.size(); ++from, --chunks) {
+      if (head->index[from].plain_bytes > room) return;
+      room -= head->index[from].plain_bytes;
+      shard_.cache.Get(state().folder(), *object, &head->index[from], nullptr);
+    }
+  }
+}
+
+bool OffloadReader::MayPark(uint64_t since_ms) const {
+  return is_waiting() && now_ms() < since_ms + kGetTimeoutMs && shard_.parked_gets < kParkedMax &&
+         !context_.engine.closes;
+}
+
+void OffloadReader::Park(std::function<bool()> retry) {
+  ++shard_.parked_gets;
+  parked_.push_back(std::move(retry));
+}
+
+void OffloadReader::BeginTurn() {
+  if (has_log() && !context_.engine.closes && !IsDue(retry_at_ms_)) return;
+  retry_at_ms_ = UINT64_MAX;
+  context_.followers_outdated = true;
+  for (const std::string& name : std::exchange(consumers_, {})) {
+    if (Consumer* const consumer =
+            context_.stream == nullptr ? nullptr : context_.stream->consumers().Find(name))
+      consumer->WantDelivery();
+  }
+  for (std::function<bool()>& retry : std::exchange(parked_, {})) {
+    --shard_.parked_gets;
+    if (!retry()) Park(std::move(retry));
+  }
+}
+
+}  // namespace martlet::jetstream

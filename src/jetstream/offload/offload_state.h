@@ -1,0 +1,137 @@
+// Which objects a stream has in the bucket. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace martlet::jetstream {
+
+/// The messages that a range of sequences had at its upload.
+struct OffloadObject {
+  using IsObject = void;
+  uint64_t first = 0;
+  uint64_t last = 0;
+  uint64_t id = 0;  // random, so that no name is used twice
+  uint64_t messages = 0;
+  uint64_t bytes = 0;
+  uint64_t index_bytes = 0;  // at its end
+  bool has_erased = false;   // so it must be written anew
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("first", self.first);
+    field("last", self.last);
+    field("id", self.id);
+    field("messages", self.messages);
+    field("bytes", self.bytes);
+    field("index_bytes", self.index_bytes);
+    field("has_erased", self.has_erased);
+  }
+};
+
+/// A stream's place in the bucket.
+struct OffloadFolder {
+  using IsObject = void;
+  std::string name;  // random; empty: it has none
+  std::string key;   // of its objects, in hexadecimal
+  /// Those that this stream may have written; the last one is in force. See ListedFolder.
+  std::vector<uint64_t> claims = {};
+  uint64_t recall = 0;  // the id of the one under way
+
+  /// The name becomes part of a path.
+  bool is_valid() const {
+    return name.find_first_not_of("0123456789abcdef") == name.npos &&
+           name.empty() == claims.empty();
+  }
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("name", self.name);
+    field("key", self.key);
+    field("claims", self.claims);
+    field("recall", self.recall);
+  }
+};
+
+/// Part of an entry.
+struct OffloadChange {
+  using IsObject = void;
+  OffloadFolder folder;                // without a name, all objects go
+  std::vector<uint64_t> dropped = {};  // ids
+  std::vector<OffloadObject> added = {};
+  int64_t time_ns = 0;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("folder", self.folder);
+    field("dropped", self.dropped);
+    field("added", self.added);
+    field("time", self.time_ns);
+  }
+};
+
+/// Part of a stream's checkpoint. It needs store format 9.
+struct OffloadRecord {
+  using IsObject = void;
+  OffloadFolder folder;
+  std::string objects;  // as in wire.h and in Base64, since each checkpoint has thousands
+  uint64_t store = 0;   // the one that the claims are for: see ShardOffload::StoreIdentity()
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("folder", self.folder);
+    field("objects", self.objects);
+    field("store", self.store);
+  }
+};
+
+/// Ownership: that of a ReplicaStore, or else of a StreamStorage.
+class OffloadState {
+ public:
+  OffloadState() = default;
+  explicit OffloadState(std::optional<OffloadRecord> record);
+
+  bool empty() const { return folder().name.empty(); }
+  /// Its list could not be read, so nothing may be changed or deleted.
+  bool is_malformed() const { return is_malformed_; }
+  const OffloadFolder& folder() const { return record_.folder; }
+  uint64_t store() const { return record_.store; }
+  /// In order, and without overlaps.
+  const std::vector<OffloadObject>& objects() const { return objects_; }
+  uint64_t up_to() const { return objects_.empty() ? 0 : objects_.back().last; }
+  /// Null: none covers the sequence.
+  const OffloadObject* Find(uint64_t sequence) const;
+  /// How often Apply() was called.
+  uint64_t changes() const { return changes_; }
+  bool has_erased() const { return has_erased_; }
+
+  /// `store` is this one. A change that is not `recent` may come from the log of a copied store.
+  void Apply(const OffloadChange& change, uint64_t store, bool is_recent);
+  void OnErased(uint64_t sequence);
+
+  std::optional<OffloadRecord> Record() const;
+  bool is_saved() const { return is_saved_; }
+  /// Blocks may lose their bodies up to here.
+  uint64_t saved_up_to() const { return saved_up_to_; }
+  void OnSaved();
+  /// It has not come from a durable checkpoint.
+  void MarkUnsaved();
+
+  /// When another holder of this stream's claim would have spoken up; it is not stored.
+  uint64_t deletes_from_ms = UINT64_MAX;
+
+ private:
+  void OnListChanged();
+
+  OffloadRecord record_;
+  std::vector<OffloadObject> objects_;
+  uint64_t changes_ = 0;
+  uint64_t saved_up_to_ = 0;
+  bool is_saved_ = true;
+  bool has_erased_ = false;
+  bool is_malformed_ = false;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,56 @@
+// Runs the steps of a leader one after the other, without making its stream wait.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "jetstream/offload/object_upload.h"
+
+namespace martlet::jetstream {
+
+/// A step is a chain of actions, each of which names what follows its success. A failure ends the
+/// chain, and delays only that kind of step.
+///
+/// Ownership: that of an OffloadLeader.
+class OffloadSteps final : public OffloadPart {
+ public:
+  using Then = std::function<void()>;
+  using Names = std::vector<std::string>;
+
+  OffloadSteps(Context& context, OffloadReader& reader) : OffloadPart(context), reader_(reader) {}
+
+  bool is_busy() const { return retry_ != nullptr; }
+  /// False: `retry`, which is borrowed and gets the outcome, says that it is too early.
+  bool Begin(OffloadRetry& retry);
+  /// In each turn. Returns whether a step has just ended.
+  bool Continue();
+
+  // The actions.
+  void Fail(std::string why);
+  void Call(bucket::Workers::Run run, Then then);
+  void List(const std::string& folder, const std::string& prefix,
+            std::function<void(const Names&)> then);
+  /// Until a majority has it, or the disk of a plain stream.
+  void Record(
+      OffloadChange change, Then then = [] {});
+  void Upload(std::vector<UploadRange> ranges,
+              std::function<void(std::vector<OffloadObject>)> then);
+
+  /// See ObjectUpload.
+  void OnErased(uint64_t sequence);
+
+ private:
+  bool IsActionDone();
+
+  OffloadReader& reader_;
+  OffloadRetry* retry_ = nullptr;
+  Then then_;
+  std::unique_ptr<BucketJob> job_;
+  std::unique_ptr<ObjectUpload> upload_;
+  uint64_t awaited_changes_ = 0;
+};
+
+}  // namespace martlet::jetstream

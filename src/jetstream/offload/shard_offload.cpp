@@ -1,0 +1,78 @@
+#include "jetstream/offload/shard_offload.h"
+
+#include <string>
+#include <utility>
+
+#include <absl/strings/str_cat.h>
+
+#include "jetstream/offload/offload_settings.h"
+#include "jetstream/replication/meta_state.h"
+#include "jetstream/strands.h"
+#include "store/store_format.h"
+
+namespace martlet::jetstream {
+namespace {
+
+constexpr size_t kReadThreads = 24;
+constexpr size_t kUpkeepThreads = 4;
+
+}  // namespace
+
+ShardOffload::ShardOffload(EngineContext& engine)
+    : reads(engine.settings.options.offload, kReadThreads),
+      uploads(engine.settings.options.offload, kUploadsMax),
+      upkeep(engine.settings.options.offload, kUpkeepThreads),
+      cache(engine, reads),
+      remover(engine),
+      engine_(engine),
+      started_ns_(engine.host.Now()) {}
+
+ApiError ShardOffload::Admit(const StreamConfig& config, const StreamConfig* stored) const {
+  // Earlier releases have accepted any key.
+  if (stored != nullptr && stored->metadata == config.metadata &&
+      !CheckOffloadKeys(*stored).empty())
+    return {};
+  if (std::string wrong = CheckOffloadKeys(config); !wrong.empty())
+    return InvalidStream(std::move(wrong));
+  if (!config.offloads() || (stored != nullptr && stored->offloads())) return {};
+  const std::string lacking =
+      engine_.settings.options.offload.url.empty()
+          ? (engine_.cluster != nullptr ? engine_.settings.server_name : "this server")
+          : engine_.registry->ServersWithout(engine_, &ServerRecord::has_offload);
+  if (lacking.empty()) return {};
+  return InvalidStream(absl::StrCat(
+      kOffloadAfterKey, " needs the block jetstream.offload on all servers; it is missing on ",
+      lacking));
+}
+
+bool ShardOffload::RaiseFormat() {
+  return has_format_ =
+             has_format_ || (engine_.disk != nullptr &&
+                             store::RaiseFormat(*engine_.disk, store::Format::kOffloaded));
+}
+
+// That file is never written.
+uint64_t ShardOffload::StoreIdentity() {
+  if (identity_ == 0 && engine_.disk != nullptr)
+    identity_ = engine_.disk->Versions({"lock"}).front() >> 1U;
+  return identity_;
+}
+
+void ShardOffload::Apply(const OffloadChange& change, OffloadState& state) {
+  state.Apply(change, StoreIdentity(), change.time_ns > started_ns_);
+}
+
+void ShardOffload::InBackground(std::function<void()> work) {
+  if (engine_.closes) return;
+  engine_.strands->Of({}, kOffloadStrand).Post([work = std::move(work)](Strand&) { work(); });
+}
+
+uint64_t ShardOffload::NewId() { return engine_.random.Next() >> 1U | 1U; }
+
+size_t ShardOffload::UploadBytes() const {
+  const base::MemoryGuard& memory = engine_.host.Memory();
+  if (memory.limit_bytes() == 0) return SIZE_MAX;
+  return memory.limit_bytes() / (memory.is_short() ? 32 : 8) / engine_.directory.shards();
+}
+
+}  // namespace martlet::jetstream

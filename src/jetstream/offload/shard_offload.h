@@ -1,0 +1,62 @@
+// What the offloaded streams of a shard share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+
+#include "bucket/workers.h"
+#include "jetstream/api_error.h"
+#include "jetstream/offload/chunk_cache.h"
+#include "jetstream/offload/folder_remover.h"
+
+namespace martlet::jetstream {
+
+struct Context;
+struct StreamConfig;
+
+/// It starts no thread and touches no file before a stream needs that.
+///
+/// Ownership: its engine's; it outlives the strands.
+class ShardOffload {
+ public:
+  static constexpr size_t kUploadsMax = 4;
+
+  explicit ShardOffload(EngineContext& engine);
+
+  /// For a configuration that a client asks for. `stored` may be null.
+  ApiError Admit(const StreamConfig& config, const StreamConfig* stored) const;
+  /// Before a stub or an OffloadRecord is stored. False: the disk says why.
+  bool RaiseFormat();
+  /// Another one in a store that was copied file by file. 0: the disk does not tell.
+  uint64_t StoreIdentity();
+  /// OffloadState::Apply() in this run of this store.
+  void Apply(const OffloadChange& change, OffloadState& state);
+  /// For work on the disk that no stream should wait for, in order.
+  void InBackground(std::function<void()> work);
+  /// Not 0, and JSON can hold it.
+  uint64_t NewId();
+  /// What uploads may hold in memory.
+  size_t UploadBytes() const;
+
+  // Separate, so that neither a replay nor an upload delays the check of a claim.
+  bucket::Workers reads;
+  bucket::Workers uploads;
+  bucket::Workers upkeep;
+  ChunkCache cache;
+  FolderRemover remover;
+  /// The first of these streams has the memory for uploads.
+  std::list<Context*> uploaders;
+  /// How many streams have the bodies of a block in memory for a recall.
+  size_t restoring = 0;
+  size_t parked_gets = 0;
+
+ private:
+  EngineContext& engine_;
+  const int64_t started_ns_;
+  uint64_t identity_ = 0;
+  bool has_format_ = false;
+};
+
+}  // namespace martlet::jetstream

@@ -1,0 +1,122 @@
+#include "jetstream/offload/stream_offload.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <absl/strings/str_cat.h>
+
+#include "jetstream/offload/shard_offload.h"
+#include "jetstream/replication/replica.h"
+#include "jetstream/stream/stream.h"
+
+namespace martlet::jetstream {
+
+StreamOffload& StreamOffload::Of(Context& context) {
+  if (context.offload == nullptr) {
+    context.offload = std::make_shared<StreamOffload>(context);
+    context.offload->WakeAt(0);
+  }
+  return *context.offload;
+}
+
+void StreamOffload::Attach(Context& context, store::MessageLog& log) {
+  log.set_offloaded_reader([&context](uint64_t sequence, store::StoredMessage& message) {
+    return Of(context).reader_.Read(sequence, message);
+  });
+}
+
+StreamOffload::~StreamOffload() { context_.engine.directory.totals().offloaded -= counted_bytes_; }
+
+bool StreamOffload::needs_format() const {
+  return has_log() ? !state().empty() || !state().is_saved() || log().offloaded_bytes() > 0
+                   : context_.replica != nullptr;
+}
+
+bool StreamOffload::is_used() const {
+  return needs_format() || (context_.stream != nullptr && context_.stream->config().offloads());
+}
+
+bool StreamOffload::is_paused() const {
+  if (!has_log() || context_.engine.is_held || context_.engine.closes) return true;
+  const Replica* const replica = context_.replica;
+  if (replica == nullptr) return context_.stream->storage().failed();
+  return replica->transfers() || replica->receiver.is_copying() || !replica->Unfitness().empty();
+}
+
+void StreamOffload::Continue() {
+  reader_.BeginTurn();
+  if (context_.stream == nullptr || is_paused()) return;
+  if (leader_ == nullptr) leader_ = std::make_unique<OffloadLeader>(context_, reader_);
+  leader_->Work();
+}
+
+bool StreamOffload::EndTurn() {
+  constexpr uint64_t kPausedMs = 1000;
+  if (is_paused()) {
+    WakeAt(now_ms() + kPausedMs);
+  } else {
+    mover_.Work();
+    // It has copied stubs from its leader after it had reported its recall.
+    if (context_.replica != nullptr && context_.stream == nullptr && state().empty() &&
+        log().offloaded_bytes() > 0)
+      context_.replica->damage.Note("lacks messages that the others have recalled");
+  }
+  reader_.EndTurn();
+  CountUsage();
+  LogErrors();
+  return is_used() || reader_.has_parked();
+}
+
+void StreamOffload::CountUsage() {
+  const auto bytes = static_cast<int64_t>(has_log() ? log().offloaded_bytes() : 0);
+  if (bytes != counted_bytes_)
+    context_.engine.directory.totals().offloaded += bytes - std::exchange(counted_bytes_, bytes);
+}
+
+void StreamOffload::OnErased(uint64_t sequence) {
+  if (!has_log() || !log().Has(sequence)) return;
+  if (leader_ != nullptr) leader_->OnErased(sequence);
+  if (context_.replica != nullptr) return;  // when the entry is applied
+  state().OnErased(sequence);
+  if (!state().is_saved()) (void)context_.stream->storage().SaveOffload();  // or the leader does
+}
+
+void StreamOffload::OnStreamEnded() {
+  ++resignations_;
+  leader_.reset();
+  reader_.EndTurn();
+}
+
+std::optional<OffloadStatus> StreamOffload::StatusOf(const Context& context) {
+  const StreamOffload* const own = context.offload.get();
+  if (own == nullptr || !own->has_log() || !own->is_used()) return std::nullopt;
+  const OffloadState& state = own->state();
+  const uint64_t bytes = own->log().state().bytes;
+  const uint64_t offloaded = std::min(own->log().offloaded_bytes(), bytes);
+  OffloadStatus status = {bytes - offloaded, offloaded, state.objects().size(), state.folder().name,
+                          state.folder().recall != 0};
+  if (own->leader_ != nullptr) {
+    if (status.is_recalling) status.awaited_server = own->leader_->awaited_server();
+    status.error = own->leader_->Error();
+    status.cleanup_error = own->leader_->CleanupError();
+  }
+  if (status.error.empty()) status.error = own->mover_.error();
+  if (status.error.empty()) status.error = own->reader_.error();
+  return status;
+}
+
+void StreamOffload::LogErrors() {
+  constexpr uint64_t kLookMs = 250;
+  constexpr uint64_t kRepeatMs = 60'000;
+  if (now_ms() < logs_from_ms_) return;
+  const OffloadStatus status = StatusOf(context_).value_or(OffloadStatus());
+  const std::string& error = status.error.empty() ? status.cleanup_error : status.error;
+  logs_from_ms_ = now_ms() + (error.empty() ? kLookMs : kRepeatMs);
+  if (!error.empty())
+    context_.host.Report(base::LogLevel::kWarning,
+                         absl::StrCat("JetStream offload of '", context_.account_name, " > ",
+                                      context_.name, "': ", error));
+}
+
+}  // namespace martlet::jetstream

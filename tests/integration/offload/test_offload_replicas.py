@@ -1,0 +1,76 @@
+"""Three servers that share a directory as their bucket."""
+import contextlib
+
+import pytest
+
+import offloaded as o
+from harness import wait_for
+from replicated import Cluster
+
+
+@pytest.fixture
+def start(server_command, backend, tmp_path):
+    with contextlib.ExitStack() as stack:
+        def started(third=None):
+            block = o.block_for(tmp_path)
+            blocks = [block + ", shards: 4", block + ", key: k", block if third is None else third]
+            cluster = Cluster([*server_command, "--io_backend", backend], [{"jetstream": one} for one in blocks])
+            stack.callback(cluster.stop)
+            stack.callback(cluster.print_logs)
+            return cluster
+        yield started
+
+
+def wait_for_stubs(members):
+    wait_for(lambda: all(o.block_bytes(one.store) < 4 * o.BODY_BYTES for one in members), "all replicas have stubs")
+
+
+def test_a_new_replica_copies_only_stubs_and_a_recall_fills_all(start, martlet, tmp_path):
+    cluster = start()
+    sent = o.offloaded_stream(cluster.app, 100)
+    stored = o.objects(tmp_path)
+    for path in stored:
+        path.rename(path.with_suffix(".away"))
+    cluster.app.update("S", num_replicas=3)
+    wait_for_stubs(cluster.peers("S"))
+    for path in stored:
+        path.with_suffix(".away").rename(path)
+    cluster.restart_all()
+    cluster.check_copies("S", sent)
+    assert o.objects(tmp_path) == stored
+    o.recall(martlet, cluster.members[0])
+    for path in stored:
+        path.unlink(missing_ok=True)
+    cluster.restart_in_turn()
+    cluster.check_copies("S", sent)
+    assert {(one.store / "martlet/format").read_text() for one in cluster.members} == {"7\n"}
+
+
+def test_the_next_leader_goes_on_and_a_deletion_empties_the_bucket(start, tmp_path):
+    cluster = start()
+    sent = o.offloaded_stream(cluster.app, replicas=3)
+    sent |= cluster.app.fill("S", 30, o.BODY_BYTES)
+    cluster.kill_leader("S")
+    o.wait_until_offloaded(cluster.app)
+    cluster.revive()
+    wait_for_stubs(cluster.peers("S"))
+    cluster.check_copies("S", sent)
+    cluster.app.change("STREAM.DELETE.S")
+    wait_for(lambda: not o.objects(tmp_path), "an empty bucket")
+
+
+def test_a_member_with_another_bucket_keeps_its_bodies(start, tmp_path_factory):
+    cluster = start(o.block_for(tmp_path_factory.mktemp("other")))
+    first, _, third = cluster.members
+    cluster.app.add_stream("S")
+    cluster.lead_on("S", first)
+    cluster.app.update("S", metadata=o.AFTER)
+    sent = cluster.app.fill("S", 30, o.BODY_BYTES)
+    wait_for(lambda: "offload_stalled" in str(third.json("/diagz")), "a diagnosis")
+    cluster.check_copies("S", sent)
+
+
+def test_all_members_need_the_block(start):
+    cluster = start("")
+    cluster.app.add_stream("S")
+    assert "it is missing on n3" in cluster.app.try_update("S", metadata=o.AFTER)["error"]["description"]
