@@ -23,15 +23,15 @@ def signed_curl(*words: str, service: str = "s3") -> subprocess.CompletedProcess
 
 
 @contextlib.contextmanager
-def running_minio(folder: pathlib.Path) -> Iterator[str]:
+def running_minio(folder: pathlib.Path, *wrapper: str) -> Iterator[str]:
     """Yields its URL. It has TLS if the folder has public.crt and private.key."""
     address = f"127.0.0.1:{free_port()}"
     url = ("https://" if (folder / "public.crt").exists() else "http://") + address
     # Without MINIO_CI_CD it sets a gigabyte aside.
     env = {"MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off", "MINIO_BROWSER": "off",
            "MINIO_CI_CD": "on", "HOME": str(folder)}
-    with subprocess.Popen([minio_program() or "minio", "server", "--quiet", "--address", address, "--certs-dir", folder,
-                           folder / "data"], env=env) as process:
+    with subprocess.Popen([*wrapper, minio_program() or "minio", "server", "--quiet", "--address", address,
+                           "--certs-dir", folder, folder / "data"], env=env) as process:
         try:
             wait_for(lambda: signed_curl("-X", "PUT", url + "/streams").returncode == 0, "MinIO starts", 60)
             yield url
