@@ -35,6 +35,7 @@ void CheckRoundTrip(const Frame& frame, Cipher* cipher) {
       CHECK(before == &frame.messages()[found++] && !message.subject.empty());
       CHECK(before->time_ns == message.time_ns && before->subject == message.subject);
       CHECK(before->headers == message.headers && before->body == message.body);
+      CHECK(before->stub_bytes == message.stub_bytes);
     }
   }
   CHECK(found == frame.messages().size());

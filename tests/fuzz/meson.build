@@ -33,6 +33,7 @@ fuzz_targets = [
   ['mqtt_session', session_dep],
   ['notes', jetstream_dep],
   ['message_parser', proto_dep],
+  ['offload', jetstream_dep],
   ['origin_messages', jetstream_dep],
   ['proxy_header', transport_dep],
   ['raft_connection', proto_dep],

@@ -305,11 +305,14 @@ bool StreamPort::Hears(const delivery::Source& source) const {
          std::ranges::count(*routes_.only_from, source.id) > 0;
 }
 
+void StreamPort::TakeCalls() {
+  if (!has_calls()) return;
+  engine_->TakeCalls();
+  Service::WantWork();
+}
+
 void StreamPort::TakeFrames() {
-  if (has_calls()) {
-    engine_->TakeCalls();
-    Service::WantWork();
-  }
+  TakeCalls();
   peers_.set_opens(!handover_.holds());
   peers_.Receive();
 }

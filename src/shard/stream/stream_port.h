@@ -86,7 +86,10 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void OnCall() { Service::WantWork(); }
   void OnFence(const delivery::RouteFenceRecord& record);
   /// In each turn.
-  void RunCompletions() { requests_.RunCompletions(); }
+  void RunCompletions() {
+    requests_.RunCompletions();
+    if (!is_clustered_) TakeCalls();  // of the threads for a bucket
+  }
   /// False while the streams are far behind with a disk that works, which pauses all who send to
   /// this shard. If the disk hangs, what cannot be paused is dropped instead.
   bool takes_input();
@@ -177,6 +180,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void StartEngine(const cluster::StoreRecord& record);
   void Serve(const cluster::StoreRecord& record);
   void StopServing();
+  void TakeCalls();
   bool is_member() const { return membership_.cluster != 0 && engine_ != nullptr; }
   bool engine_works() const {
     return engine_ != nullptr && !handover_.awaits_engine() && !awaits_mesh_;

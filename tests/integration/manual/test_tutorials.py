@@ -11,7 +11,7 @@ import server_process
 from tutorial_shell import ROOT, follow
 
 TUTORIALS = {page.stem: page.read_text() for page in sorted((ROOT / "docs/tutorials").iterdir())}
-WITH_OWN_TESTS = {"migrate", "mqtt", "replace-nats-server", "upgrade", "work-queue"}
+WITH_OWN_TESTS = {"migrate", "mqtt", "offload", "replace-nats-server", "upgrade", "work-queue"}
 HAS_REPLICATION = "MARTLET_WITHOUT_REPLICATION" not in os.environ
 needs_replication = pytest.mark.skipif(not HAS_REPLICATION, reason="the server is built without replication")
 IN_PLACE, _, ROLLING_RESTART, _ = re.split("## A cluster in place|## Rolling restart|### With replicated streams",
@@ -49,6 +49,10 @@ def test_upgrading(programs, tmp_path):
 def test_from_an_mqtt_sensor_to_a_stream(programs, nats_cli, tmp_path):
     publisher = required("mosquitto_pub", "mosquitto_pub (tools/install-interop)")
     follow(TUTORIALS["mqtt"], tmp_path, {**programs, "nats": nats_cli, "mosquitto_pub": [publisher]})
+
+
+def test_offloading(programs, nats_cli, tmp_path):
+    follow(TUTORIALS["offload"], tmp_path, {**programs, "nats": nats_cli})
 
 
 def test_a_work_queue_with_the_go_client(programs, nats_cli, built_client, tmp_path):

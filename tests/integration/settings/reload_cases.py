@@ -53,6 +53,7 @@ BLOCKS = {
     "jetstream": 'jetstream {store_dir: "{dir}"\n%s}',
     "jetstream.parallel_writes only":
         'server_name: a\ncluster {name: c, listen: 127.0.0.1:-1}\njetstream {store_dir: "{dir}"\n%s}',
+    "jetstream.offload": 'jetstream {store_dir: "{dir}", offload {url: "s3://a"\n%s}}',
     "jetstream.limits": 'jetstream {store_dir: "{dir}", limits {%s}}',
     "jetstream.limits.batch": 'jetstream {store_dir: "{dir}", limits {batch {%s}}}',
     "accounts.NAME": JETSTREAM + "\naccounts {B {exports: [{stream: x}]}, A {users: " + USERS + "\n%s}}",
@@ -374,6 +375,7 @@ CASES = {
         "unique_tag": (None, "az", "JetStreamUniqueTag"),
         "replica_reads": (None, True, p.varz("jetstream", "config", "replica_reads")),
         "parallel_writes": (None, True, p.varz("jetstream", "config", "parallel_writes")),
+        "offload": (None, '{url: "file://{dir}"}', "JetStreamOffload"),
         "max_outstanding_catchup": "1MB",
         "max_buffered_size": "1MB",
         "max_buffered_msgs": 5,
@@ -383,6 +385,14 @@ CASES = {
         "meta_compact_size": "1MB",
         "meta_compact_sync": True,
         "max_concurrent_io": 5,
+    },
+    "jetstream.offload": {
+        "url": (None, '"s3://b"', "JetStreamOffload"),
+        "endpoint": (None, '"http://127.0.0.1:HELD_PORT"', "JetStreamOffload"),
+        "region": (None, "r", "JetStreamOffload"),
+        "credentials_file": (None, "f", "JetStreamOffload"),
+        "ca_file": (None, "f", "JetStreamOffload"),
+        "cache": (None, "8MB", "JetStreamOffload"),
     },
     "jetstream.limits": {
         "max_ack_pending": (None, 5, p.new_consumers(max_ack_pending=6)),

@@ -1,0 +1,49 @@
+// What comes from a bucket or a credentials file; each parser gets the whole input.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/check.h"
+#include "bucket/credentials.h"
+#include "bucket/location.h"
+#include "bucket/s3_responses.h"
+#include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/object_format.h"
+
+namespace martlet::jetstream {
+namespace {
+
+void Run(const uint8_t* data, size_t size) {
+  const std::string text(reinterpret_cast<const char*>(data), size);
+  CHECK(bucket::StatusOfResponse(400, text).message().find('\n') == std::string::npos);
+  if (const auto page = bucket::ParseListPage(text)) {
+    const ListedFolder listed(page->keys, {"a", "", {1}}, {});
+    for (const std::string& name : listed.unused) CHECK(name.find_first_of("/?") == name.npos);
+  }
+  const bucket::Credentials credentials = bucket::ParseCredentials(text, "default");
+  CHECK(!credentials.is_usable() || credentials.session_token.find('\r') == std::string::npos);
+  const auto location = bucket::ParseLocation({.url = text});
+  CHECK(!location.ok() || location->path.empty() || location->path.ends_with('/'));
+  ObjectIndex index;
+  CHECK(!ParseIndex(text, index) || std::ranges::is_sorted(index, {}, &ChunkPlace::last));
+  for (const size_t plain_bytes : {size, size_t{100}}) {
+    ObjectChunk chunk = {text, {}};
+    if (!ParseChunk(plain_bytes, chunk)) continue;
+    store::StoredMessage message;
+    CHECK(!chunk.Find(0, message));
+    for (const uint32_t offset : chunk.offsets)
+      CHECK(chunk.Find(store::ReadRecord(std::string_view(chunk.records).substr(offset)).sequence,
+                       message));
+  }
+}
+
+}  // namespace
+
+}  // namespace martlet::jetstream
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  martlet::jetstream::Run(data, size);
+  return 0;
+}

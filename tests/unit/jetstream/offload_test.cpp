@@ -1,0 +1,90 @@
+// The decisions and the format of offloading. The simulator runs the rest.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/object_format.h"
+#include "jetstream/offload/offload_plan.h"
+#include "store/log_stubs.h"
+
+namespace martlet::jetstream {
+namespace {
+
+TEST(OffloadObject, OpensOnlyUnchangedAtItsOwnPlace) {
+  const std::string key = NewObjectKey();
+  const std::string body(400, 'x');
+  ObjectBuilder builder(7, 1000);
+  for (const uint64_t sequence : {3U, 9U, 10U, 11U}) builder.Add({sequence, 1, "s", "h", body});
+  std::vector<std::string> parts = builder.Seal(key, true);
+  OffloadObject object = builder.object();
+  ObjectIndex index;
+  ASSERT_TRUE(OpenIndex(key, object, parts.back(), index));
+  ASSERT_EQ(index.size(), 2);
+  ObjectChunk chunk;
+  ASSERT_TRUE(OpenChunk(key, object, index[0], parts[0], chunk));
+  store::StoredMessage message;
+  for (uint64_t at = 0; at < 12; ++at) EXPECT_EQ(chunk.Find(at, message), at == 3 || at == 9);
+  EXPECT_EQ(message.payload(), "h" + body);
+  EXPECT_FALSE(OpenChunk(key, object, index[0], parts[1], chunk));
+  EXPECT_FALSE(OpenChunk(NewObjectKey(), object, index[0], parts[0], chunk));
+  ++object.id;
+  EXPECT_FALSE(OpenChunk(key, object, index[0], parts[0], chunk));
+}
+
+TEST(OffloadPlan, TakesWholeOldBlocksWithinItsMemory) {
+  constexpr size_t kBlock = 1 << 20;
+  store::MessageLog log;
+  for (int count = 0; count < 50; ++count) log.Append("s", "", std::string(100'000, 'x'), 1);
+  const store::LogBlocks& blocks = store::LogStubs(log).blocks();
+  const auto plan = [&](uint64_t up_to, const UploadLimits& limits, uint64_t old) {
+    return PlanUploads(blocks, up_to, limits, [&](uint64_t sequence) { return sequence <= old; });
+  };
+  using Ranges = std::vector<UploadRange>;
+  EXPECT_EQ(plan(4, {1, 2 * kBlock, 4}, 39), (Ranges{{5, 20}, {21, 30}}));
+  EXPECT_EQ(plan(0, UploadLimits::Of(kBlock, 0, 3 * kBlock, 4), 50), (Ranges{{1, 30}}));
+  EXPECT_EQ(plan(0, UploadLimits::Of(kBlock, 5000, SIZE_MAX, 4), 50), Ranges());
+  EXPECT_EQ(plan(50, {1, kBlock, 4}, 50), Ranges());
+  log.Remove(12);
+  EXPECT_EQ(MessagesLeft(blocks, {5, 25}), 20);
+}
+
+TEST(OffloadFolder, TellsOwnNamesFromThoseOfOthers) {
+  OffloadFolder folder = {"a", "", {1}};
+  for (uint64_t claim = 2; claim <= 100; ++claim) AddClaim(claim, {ClaimName(1)}, folder);
+  EXPECT_LT(folder.claims.size(), 20);
+  const OffloadObject used = {1, 5, 7};
+  const ListedFolder listed({ClaimName(1), ClaimName(100), ClaimName(500), ObjectName(used),
+                             ObjectName({1, 5, 8}), "notes", "data-1/../x"},
+                            folder, {&used, 1});
+  EXPECT_TRUE(listed.has_own_claim);
+  EXPECT_EQ(listed.old_claims, std::vector{ClaimName(1)});
+  EXPECT_EQ(listed.foreign_claim, ClaimName(500));
+  EXPECT_EQ(listed.unused, std::vector{ObjectName({1, 5, 8})});
+}
+
+TEST(OffloadState, StaysThatOfTheOriginalWhileACopyReplaysItsLog) {
+  OffloadState original;
+  original.Apply({{"a", "", {1}}, {}, {{1, 5, 7}}}, 10, true);
+  EXPECT_EQ(original.saved_up_to(), 0);
+  original.OnErased(3);
+  OffloadState copy(original.Record());
+  EXPECT_TRUE(copy.has_erased());
+  copy.Apply({{"a", "", {1, 2}}}, 20, false);
+  EXPECT_EQ(copy.store(), 10);
+  EXPECT_EQ(copy.deletes_from_ms, UINT64_MAX);
+  copy.Apply({{"a", "", {3}}}, 20, true);
+  EXPECT_EQ(copy.store(), 20);
+  EXPECT_TRUE(OffloadState(OffloadRecord{{"a", "", {1}}, "!"}).is_malformed());
+  // Its checkpoint is older than the folder.
+  OffloadState early;
+  early.Apply({{"a", "", {1}}}, 20, false);
+  EXPECT_EQ(early.deletes_from_ms, UINT64_MAX);
+}
+
+}  // namespace
+
+}  // namespace martlet::jetstream
