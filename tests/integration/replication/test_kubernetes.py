@@ -1,16 +1,21 @@
 """What a StatefulSet does to a cluster: it shrinks, grows, replaces volumes, and stops all pods at once."""
 import contextlib
+import json
+import re
 import shutil
+import subprocess
 
 import pytest
 
 from backups import back_up, restore
-from harness import wait_for
+from harness import PATIENCE_SECONDS, free_port, wait_for
 from mqtt_wire import Device
-from replicated import accounts
+from replicated import Member, accounts
 from roaming_client import error_code
 
 NOT_FOUND = {"code": 404, "err_code": 10059, "description": "stream not found"}
+# The startup, readiness and liveness probes of the Helm chart.
+PROBES = ("/healthz", "/healthz?js-server-only=true", "/healthz?js-enabled-only=true")
 
 
 def wait_until_lost(app, stream):
@@ -159,3 +164,83 @@ def test_the_only_peer_of_a_cluster_without_replicas_stays(new_cluster):
     for stream, peer, code in (("S", "n1", 10075), ("S", "n2", 10010), ("T", "n1", 10010), ("S", "", 10010)):
         assert error_code(cluster.app.try_api("STREAM.PEER.REMOVE." + stream, peer=peer)) == code
     assert cluster.app.put("S.a") == 1
+
+
+def test_the_steps_of_the_manual(new_cluster, member_command, server_command):
+    """docs/kubernetes.md, with this test in the place of the kubelet and the reloader."""
+    top = accounts() + 'pid_file: "{dir}/nats.pid"\n'
+    cluster = new_cluster(top=top)
+    app, pods = cluster.app, cluster.members
+    ports = [pod.json("/varz")["cluster"]["cluster_port"] for pod in pods] + [free_port(), free_port()]
+
+    def reconfigure(pattern, replacement):
+        for pod in pods:
+            pod.base, count = re.subn(pattern, replacement, pod.base)
+            assert count == 1
+            pod.reload(pod.base + top)
+
+    def list_routes(count):
+        reconfigure(r"routes: \[.*\]", "routes: " + json.dumps([f"nats://127.0.0.1:{port}" for port in ports[:count]]))
+
+    def wait_for_meta_group(size):
+        wait_for(lambda: all(pod.json("/jsz")["meta_cluster"]["cluster_size"] == size for pod in pods[:size]),
+                 f"a meta group of {size}")
+
+    def wait_for_probes(pod, probes=PROBES):
+        wait_for(lambda: all(pod.get(path).status == 200 for path in probes), f"the probes of {pod}")
+
+    def delete(pod):
+        subprocess.run([*server_command, f"-sl=ldm={pod.dir}/nats.pid"], check=True, timeout=PATIENCE_SECONDS)
+        pod.wait_for_log("Entering lame duck mode")
+        pod.process.terminate()
+        app.close()  # lame duck mode would wait for these
+        cluster.system.close()
+        assert pod.wait() == 0
+
+    app.add_stream("ORDERS")
+    sent = app.fill("ORDERS", 3)
+
+    # Scale up. ONE has its only replica on a server that will leave.
+    list_routes(5)
+    for number in (4, 5):
+        pods.append(Member(member_command, f"n{number}", ports[number - 1], ports, tags=["new"], top=top))
+        pods[-1].wait_ready()
+    cluster.wait_until_healthy()
+    wait_for_meta_group(5)
+    app.update("ORDERS", num_replicas=5)
+    assert cluster.peers("ORDERS") == pods
+    app.add_stream("ONE", 1, placement={"tags": ["new"]})
+    app.update("ONE", placement=None)
+    single = app.fill("ONE", 3)
+
+    # Scale down. A failed liveness probe would restart a removed server, which would then join again.
+    app.update("ORDERS", num_replicas=3)
+    cluster.peers("ORDERS")
+    for size in (4, 3):
+        cluster.system.change("SERVER.REMOVE", peer=pods[-1].name)
+        wait_for_meta_group(size)
+        wait_for_probes(pods[-1], PROBES[1:])
+        list_routes(size)
+        delete(pods[-1])
+        pods.pop().stop()
+
+    # Replace a volume, and enlarge all.
+    assert not cluster.leader("ONE").json("/diagz")["can_stop"]
+    app.update("ONE", num_replicas=3)
+    cluster.peers("ONE")
+    wait_for(lambda: pods[1].json("/diagz")["can_stop"], "it can stop")
+    delete(pods[1])
+    pods[1].wipe()
+    pods[1].start()
+    wait_for_probes(pods[1])
+    reconfigure("max_file: 1GB", "max_file: 2Gi")
+    wait_for(lambda: all(pod.json("/jsz")["config"]["max_storage"] == 2 << 30 for pod in pods), "the new limit")
+
+    # Update. Only the probes hold the next pod back.
+    for pod in reversed(pods):
+        delete(pod)
+        sent |= app.fill("ORDERS", 1)
+        pod.start()
+        wait_for_probes(pod)
+    cluster.check_copies("ORDERS", sent)
+    cluster.check_copies("ONE", single)
