@@ -13,7 +13,7 @@ BUILD_PACKAGES=(ccache curl g++ meson ninja-build pkg-config python3 python3-cry
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
 BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail/fcontext.hpp CLI11 crypt.h libisal
-  libmnl libsodium 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
+  'libcurl >= 7.75' libmnl libsodium 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
 # Debian's names of the Rust tools. In Debian 12 only those that build its browsers are new enough.

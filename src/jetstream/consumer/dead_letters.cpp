@@ -7,6 +7,7 @@
 #include "jetstream/account.h"
 #include "jetstream/consumer/consumer_acks.h"
 #include "jetstream/consumer/dead_letter_copy.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/stream/stream.h"
 
@@ -101,7 +102,13 @@ void DeadLetters::Send(uint64_t sequence) {
   store::StoredMessage message;
   if (!stream.Read(sequence, message)) {
     // A damaged one has been removed, and so dropped.
-    if (IsDying(sequence)) Fail(sequence, "the message cannot be read");
+    if (!IsDying(sequence)) return;
+    if (!AwaitsBucket(context_)) return Fail(sequence, "the message cannot be read");
+    Dying& waiting = dying_.at(sequence);
+    Unschedule(sequence, waiting);
+    waiting.due_ns =
+        context_.now() + static_cast<int64_t>(OffloadReader::kRetryMs) * kMillisecondNs;
+    waiting_.emplace(waiting.due_ns, sequence);
     return;
   }
   Dying& dying = dying_.at(sequence);

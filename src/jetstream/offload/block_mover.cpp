@@ -30,6 +30,7 @@ void BlockMover::FollowLog() {
   retry_ = {};
   next_ = 0;
   report_.reset();
+  postponed_ = UINT64_MAX;
   EndDraft();
   EndRestore();
 }
@@ -43,8 +44,8 @@ void BlockMover::Fail() {
 void BlockMover::Postpone(uint64_t block) {
   constexpr uint64_t kRevisitMs = 5000;
   next_ = block + 1;
+  if (postponed_ == UINT64_MAX) revisit_at_ms_ = now_ms() + kRevisitMs;
   postponed_ = std::min(postponed_, block);
-  revisit_at_ms_ = std::max(now_ms(), retry_.not_before_ms) + kRevisitMs;
   context_.WantWork();
 }
 
@@ -68,29 +69,30 @@ bool BlockMover::EndLastBlock() {
   return replica != nullptr ? replica->files.NoteDisk(replica->store().Write()) : SyncPlainLog();
 }
 
+void BlockMover::Revisit() {
+  if (postponed_ == UINT64_MAX) retry_ = {};
+  if (postponed_ == UINT64_MAX || !IsDue(revisit_at_ms_)) return;
+  next_ = std::exchange(postponed_, UINT64_MAX);
+  context_.WantWork();
+}
+
 void BlockMover::BeginDraft() {
-  if (IsDue(revisit_at_ms_)) {
-    revisit_at_ms_ = UINT64_MAX;
-    next_ = std::exchange(postponed_, UINT64_MAX);
-  }
   const store::LogStubs stubs(log());
   const store::LogBlock* const block = NextBlock(/*with_stubs=*/false);
-  if (block == nullptr || block->Previous(UINT64_MAX) > state().saved_up_to()) {
-    if (postponed_ == UINT64_MAX) retry_ = {};
-    return;
-  }
-  if (block == &stubs.blocks().back()) {
-    if (EndLastBlock()) context_.WantWork();
-    return;
-  }
+  if (block != nullptr && block == &stubs.blocks().back())
+    return block->Next(0) <= state().up_to() && EndLastBlock() ? context_.WantWork() : Revisit();
+  if (block == nullptr || block->Previous(UINT64_MAX) > state().saved_up_to()) return Revisit();
+
   if (!stubs.IsAtRest(*block)) return Postpone(block->first);
   for (uint64_t at = block->Next(0); at != 0;) {
     const OffloadObject* const object = state().Find(at);
     if (object == nullptr) return Postpone(block->first);
     if (!reader_.Reaches(*object)) {
       if (reader_.is_waiting()) return;
-      Fail();
-      return Postpone(block->first);
+      retry_.error = context_.disk->error();
+      Postpone(block->first);
+      next_ = object->last + 1;
+      return;
     }
     at = block->Next(object->last + 1);
   }
@@ -203,8 +205,7 @@ void BlockMover::Restore() {
     if (context_.replica != nullptr) context_.replica->files.SaveBy(now_ms());
     return;
   }
-  const bool is_restored =
-      block == nullptr || (stubs.Restore(*block, bodies_) && stubs.blocks().files()->SyncNames());
+  const bool is_restored = block == nullptr || stubs.Restore(*block, bodies_);
   EndRestore();
   if (!is_restored) return Fail();
   retry_ = {};
@@ -219,6 +220,8 @@ void BlockMover::ReportRecalled() {
   }
   const uint64_t member = context_.replica->group().self();
   if (std::exchange(reported_as_, member) == member && report_ != nullptr) return;
+  report_.reset();
+  if (!store::LogStubs(log()).blocks().files()->SyncNames()) return Fail();
   report_ = std::make_unique<BucketJob>(
       context_.engine, shard_.upkeep,
       [name = folder_ + "/" + RecalledName(recall_, member)](bucket::Bucket& bucket) {

@@ -38,6 +38,7 @@ class BlockMover final : public OffloadPart {
   bool EndLastBlock();
   void Fail();
   void Postpone(uint64_t block);
+  void Revisit();
 
   void BeginDraft();
   void ContinueDraft();

@@ -65,9 +65,11 @@ void OffloadLeader::Decide() {
 
 bool OffloadLeader::TryFollowRecall() {
   const bool is_wanted = WantsRecall(context_.stream->config());
-  if (is_wanted == (state().folder().recall != 0) || !steps_.Begin(record_retry_)) return false;
+  const uint64_t recall = state().folder().recall;
+  if ((is_wanted ? recall != 0 && recall == recall_ : recall == 0) || !steps_.Begin(record_retry_))
+    return false;
   OffloadFolder folder = state().folder();
-  folder.recall = is_wanted ? shard_.NewId() : 0;
+  folder.recall = recall_ = is_wanted ? shard_.NewId() : 0;
   recall_retry_ = {};
   steps_.Record({folder});
   return true;
@@ -90,7 +92,7 @@ bool OffloadLeader::TryEndRecall() {
                   awaited_server_ = context_.engine.cluster->state().NameOf(raft::ServerOf(member));
                   return;
                 }
-                steps_.Record({});
+                if (recall == recall_) steps_.Record({});
               });
   return true;
 }
@@ -108,6 +110,12 @@ bool OffloadLeader::TryDrop() {
   for (const OffloadObject& object : state().objects()) {
     const uint64_t left = MessagesLeft(blocks, object);
     if ((left > 0 && !scans_all) || names.size() == kDroppedMax) break;
+    // With its stubs put back, an operator can still have what damage has taken.
+    if (!object.has_erased &&
+        std::ranges::any_of(context_.stream->storage().damage().lost, [&](uint64_t lost) {
+          return lost >= object.first && lost <= object.last;
+        }))
+      continue;
     if (left > 0) {
       const bool is_sparse =
           2 * left < object.messages &&

@@ -20,6 +20,8 @@ class OffloadLeader final : public OffloadPart {
   /// In each turn.
   void Work();
   void OnErased(uint64_t sequence) { steps_.OnErased(sequence); }
+  /// The reports of the members so far no longer count.
+  void RestartRecall() { recall_ = 0; }
 
   /// Why uploads or a recall stand still, or empty.
   std::string Error() const;
@@ -45,6 +47,7 @@ class OffloadLeader final : public OffloadPart {
   OffloadRetry upload_retry_;
   std::string obstacle_;
   std::string awaited_server_;  // in a recall
+  uint64_t recall_ = 0;         // that this leader has begun
   uint64_t decides_at_ms_ = 0;
   uint64_t recall_check_at_ms_ = 0;
   uint64_t scanned_gaps_ = UINT64_MAX;  // those of the log at the last look at all objects

@@ -23,7 +23,9 @@ std::vector<UploadRange> PlanUploads(const store::LogBlocks& blocks, uint64_t up
     const uint64_t last = block.Previous(UINT64_MAX);
     if (last <= up_to) continue;
     bytes += block.live_bytes * block.CountFrom(up_to + 1) / block.messages;
-    if (bytes < limits.least_bytes) continue;
+    // A few messages must not keep a full block whose others are uploaded.
+    const bool frees_block = block.Next(0) <= up_to && at + 1 < blocks.size();
+    if (bytes < limits.least_bytes && !frees_block) continue;
     if (!is_old(last)) break;
     if (!is_open) ranges.push_back({up_to + 1, 0});
     ranges.back().last = up_to = last;

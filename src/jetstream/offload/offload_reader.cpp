@@ -32,14 +32,14 @@ std::string OffloadReader::error() const {
 
 std::shared_ptr<const ChunkCache::Content> OffloadReader::Fetch(const OffloadObject& object,
                                                                 const ChunkPlace* place) {
-  constexpr uint64_t kRoomMs = 25;  // nothing tells when the cache has room again
+  is_waiting_ = false;
   ChunkCache::Found found = shard_.cache.Get(state().folder(), object, place, waiter_);
   if (!found.error.empty()) {
     Fail(found.error);
   } else if (found.content == nullptr) {
     is_waiting_ = true;
     waits_at_errors_ = log().read_errors() + 1;
-    WakeAt(retry_at_ms_ = std::min(retry_at_ms_, now_ms() + kRoomMs));
+    RetrySoon();
     context_.disk->SetError("the bucket has not answered in time", 0);
   }
   return std::move(found.content);
@@ -93,9 +93,15 @@ bool OffloadReader::MayPark(uint64_t since_ms) const {
          !context_.engine.closes;
 }
 
+// Nothing tells when the cache has room again.
+void OffloadReader::RetrySoon() {
+  WakeAt(retry_at_ms_ = std::min(retry_at_ms_, now_ms() + kRetryMs));
+}
+
 void OffloadReader::Park(std::function<bool()> retry) {
   ++shard_.parked_gets;
   parked_.push_back(std::move(retry));
+  RetrySoon();
 }
 
 void OffloadReader::BeginTurn() {

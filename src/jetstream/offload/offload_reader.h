@@ -22,6 +22,7 @@ namespace martlet::jetstream {
 class OffloadReader final : public OffloadPart {
  public:
   static constexpr size_t kParkedMax = 4096;
+  static constexpr uint64_t kRetryMs = 25;
   /// Below the 5 s for which most clients wait.
   static constexpr uint64_t kGetTimeoutMs = 4000;
 
@@ -44,7 +45,10 @@ class OffloadReader final : public OffloadPart {
 
   /// Before and after the deliveries of each turn.
   void BeginTurn();
-  void EndTurn() { present_.reset(); }
+  void EndTurn() {
+    present_.reset();
+    is_waiting_ = false;
+  }
   /// Of a read in the last seconds, or empty.
   std::string error() const;
 
@@ -52,6 +56,7 @@ class OffloadReader final : public OffloadPart {
   std::shared_ptr<const ChunkCache::Content> Fetch(const OffloadObject& object,
                                                    const ChunkPlace* place);
   bool Fail(const std::string& why);
+  void RetrySoon();
   size_t ChunksAhead(uint64_t previous_last, uint64_t last);
   void ReadAhead(const OffloadObject* object, size_t from, size_t chunks);
 

@@ -110,6 +110,8 @@ class OffloadState {
   /// `store` is this one. A change that is not `recent` may come from the log of a copied store.
   void Apply(const OffloadChange& change, uint64_t store, bool is_recent);
   void OnErased(uint64_t sequence);
+  /// The claims so far stay in the bucket, for stores that the stream has left behind.
+  void LeaveClaims() { record_.store = 1; }
 
   std::optional<OffloadRecord> Record() const;
   bool is_saved() const { return is_saved_; }

@@ -46,6 +46,8 @@ bool StreamOffload::is_paused() const {
 
 void StreamOffload::Continue() {
   reader_.BeginTurn();
+  // Other streams may wait for the end of its upload.
+  if (context_.stream != nullptr && context_.stream->storage().failed()) leader_.reset();
   if (context_.stream == nullptr || is_paused()) return;
   if (leader_ == nullptr) leader_ = std::make_unique<OffloadLeader>(context_, reader_);
   leader_->Work();

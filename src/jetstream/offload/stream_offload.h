@@ -40,6 +40,9 @@ class StreamOffload final : public OffloadPart {
   /// Before the leader removes the message.
   void OnErased(uint64_t sequence);
   void OnStreamEnded();
+  void OnStubsCopied() {
+    if (leader_ != nullptr) leader_->RestartRecall();
+  }
 
  private:
   bool is_paused() const;

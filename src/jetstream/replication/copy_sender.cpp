@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/offload/shard_offload.h"
+#include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/replica.h"
@@ -39,8 +40,13 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   if (!replica_.group().applied().members.Has(request.member)) return true;
   // It could not read the stream, and an earlier release would drop the list of objects.
   if (const note::Status* const status = cluster_.servers().StatusOf(to);
-      !replica_.store().offload().empty() && (status == nullptr || !status->server.has_offload))
+      !replica_.store().offload().empty() && (status == nullptr || !status->server.has_offload)) {
+    if (status != nullptr)
+      cluster_.syncs().ReportOnce(
+          replica_.key(), "JetStream cannot copy '" + replica_.key().Label() + "' to " +
+                              status->server.name + ", which lacks the block jetstream.offload");
     return true;
+  }
   const uint64_t bytes = std::min(request.bytes, CopyPace::kBytesMax);
   const store::MessageLog& log = *replica_.store().log();
   const store::SubjectFilter all;
@@ -60,6 +66,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
     }
     if (bytes <= CopyPace::kSmallBytes && message.headers.size() + message.body.size() > bytes)
       break;
+    if (message.stub_bytes) StreamOffload::Of(strand_).OnStubsCopied();
     message.stub_bytes ? messages.AddStub(message) : messages.Add(op::Append{message});
     strand_.steps += StepsFor(message.body.size());
     slice.YieldIfUsed();

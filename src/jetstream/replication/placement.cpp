@@ -101,7 +101,8 @@ std::string Placer::Objection(const Assignment& stream, const ServerRecord& serv
     };
     if (own.empty() || std::ranges::any_of(chosen, is_same)) return "server tag not unique";
   }
-  if (!has_it && !server.has_offload && OffloadAfterNs(stream.config) > 0)
+  if (!has_it && !server.has_offload &&
+      (OffloadAfterNs(stream.config) > 0 || WantsRecall(stream.config)))
     return "no jetstream.offload block";
   const auto before = state_.Find(stream.key);
   const bool grows = !has_it || before == nullptr ||

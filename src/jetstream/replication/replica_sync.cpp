@@ -135,6 +135,9 @@ class ReplicaSync {
                              ((IsFirst() && !assignment_->seeded) ||
                               assignment_->config.storage != replica.store().config().storage);
     if (!is_same || peer_ == nullptr || begins_anew) {
+      if (!is_same && assignment_ != nullptr && !assignment_->replaced_stores.empty()) {
+        replica.store().offload().LeaveClaims();
+      }
       if (!replica.Remove(!is_same)) return Failed("remove");
       strand_.DropReplica();
       strand_.engine.awaiting.WakeAll();
@@ -170,6 +173,7 @@ class ReplicaSync {
 
   Synced Rejoin(Replica& replica) {
     if (IsSeed()) replica.ApplyWholeLog();
+    if (IsSeed()) replica.store().offload().LeaveClaims();
     ReplicaRecord head = replica.store().head();
     // The old group may have had messages under sequences that the new one gives to others.
     if (assignment_->group != head.member.group) head.damaged = !IsSeed();

@@ -205,6 +205,9 @@ bool Stream::Read(uint64_t sequence, store::StoredMessage& message) {
 bool Stream::ReadHead(uint64_t sequence, store::StoredMessage& message) {
   if (IsHidden(sequence)) return false;
   if (log_.ReadHead(sequence, message)) return true;
+  // The bucket has all of a message whose stub is damaged.
+  if (log_.IsStub(sequence) && !log_.read_refused() && !context_.commits->Repairs(sequence))
+    return Read(sequence, message);
   DropDamaged(sequence);
   return false;
 }

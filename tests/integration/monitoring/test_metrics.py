@@ -114,15 +114,16 @@ def test_scrapers_that_read_nothing_leave_health_checks_alone(server_command):
         assert size > 3 << 20 and set(statuses) == {b"200", b"503"}
 
 
-def test_the_page_lists_every_metric(server_command):
+def test_the_page_lists_every_metric(server_command, tmp_path):
     """With MARTLET_UPDATE_DOCS=1 it writes the page."""
     secure = f'websocket {{ listen: "127.0.0.1:-1", tls {{ {tls_pki.pair(tls_pki.Cert())} }} }}\n'
     port = free_port()
     far = Server(server_command, config=f"gateway {{name: far, listen: 127.0.0.1:{port}}}")
     gateway = f'gateway {{name: C, listen: "127.0.0.1:-1", gateways: [{{name: far, url: "nats://127.0.0.1:{port}"}}]}}\n'
-    cluster = start_cluster(server_command, top=accounts() + secure + gateway + 'mqtt { listen: "127.0.0.1:-1" }\n')
+    cluster = start_cluster(server_command, top=accounts() + secure + gateway + 'mqtt { listen: "127.0.0.1:-1" }\n',
+                            jetstream=f'offload {{ url: "file://{tmp_path}" }}')
     try:
-        cluster.app.add_stream("S")
+        cluster.app.add_stream("S", metadata={"martlet.offload_after": "1h"})
         cluster.app.add_consumer("S", "c", metadata={"martlet.order_by": "subject", "martlet.dead_letter": "term"})
         member = cluster.leader("S")
         with slow_consumer(member), log_in(member) as client:

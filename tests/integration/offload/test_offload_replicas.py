@@ -70,6 +70,18 @@ def test_a_member_with_another_bucket_keeps_its_bodies(start, tmp_path_factory):
     cluster.check_copies("S", sent)
 
 
+def test_a_rescued_stream_leaves_the_objects_of_the_lost_majority(start):
+    cluster = start()
+    sent = o.offloaded_stream(cluster.app, replicas=3)
+    wait_for_stubs(cluster.members)
+    for member in cluster.members[1:]:
+        member.kill()
+    cluster.system.change_when_accepted("META.RESCUE")
+    cluster.app.change_when_accepted("STREAM.RESCUE.S")
+    o.wait_for_error(cluster.app, "another copy", "cleanup_error")
+    cluster.check_copy("S", sent)
+
+
 def test_all_members_need_the_block(start):
     cluster = start("")
     cluster.app.add_stream("S")

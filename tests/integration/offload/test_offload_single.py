@@ -66,6 +66,18 @@ def test_a_backup_has_the_offloaded_messages(start, bucket):
     assert app.messages("S") == sent
 
 
+def test_a_dead_letter_waits_for_its_body(start):
+    own, app = start()
+    sent = o.offloaded_stream(app)
+    app.add_stream("DEAD", 1, subjects=["$DLQ.>"])
+    app.add_consumer("S", "c", metadata={"martlet.dead_letter": "term"})
+    message, = app.pull("S", "c", 1)
+    o.restart(own)
+    app.request(message.reply, "+TERM")
+    app.wait_for_count("DEAD", 1)
+    assert app.messages("DEAD") == {1: sent[1]} and "cannot be read" not in own.log()
+
+
 def test_purges_limits_and_erasures_reach_the_bucket(start, bucket):
     _, app = start()
     o.offloaded_stream(app)

@@ -17,6 +17,8 @@ if is_variable('martlet_server') and sanitizer == 'none'
     endforeach
   endif
   if get_option('companion')
+    test('releases-offload', python3, args: pytest + ['--martlet', martlet_cli, files('test_release_offload.py')],
+      suite: 'releases')
     test('releases-cluster-command', python3, args: pytest + ['--martlet', martlet_cli, files('test_release_command.py')],
       suite: 'releases')
   endif

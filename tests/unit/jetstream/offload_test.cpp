@@ -48,6 +48,7 @@ TEST(OffloadPlan, TakesWholeOldBlocksWithinItsMemory) {
   EXPECT_EQ(plan(0, UploadLimits::Of(kBlock, 0, 3 * kBlock, 4), 50), (Ranges{{1, 30}}));
   EXPECT_EQ(plan(0, UploadLimits::Of(kBlock, 5000, SIZE_MAX, 4), 50), Ranges());
   EXPECT_EQ(plan(50, {1, kBlock, 4}, 50), Ranges());
+  EXPECT_EQ(plan(39, {9 * kBlock, 16 * kBlock, 4}, 40), (Ranges{{40, 40}}));
   log.Remove(12);
   EXPECT_EQ(MessagesLeft(blocks, {5, 25}), 20);
 }
