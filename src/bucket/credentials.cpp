@@ -45,6 +45,7 @@ Credentials ParseCredentials(std::string_view text, std::string_view profile) {
 }
 
 std::string Variable(const char* name, const std::string& otherwise) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
   const char* const value = std::getenv(name);
   return value == nullptr || *value == '\0' ? otherwise : value;
 }

@@ -78,6 +78,7 @@ class FileBucket final : public Bucket {
     out.clear();
     DIR* const directory = ::opendir((root_ + folder).c_str());
     if (directory == nullptr) return UnlessAbsent(Failed("list", folder));
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream
     for (errno = 0; const dirent* const entry = ::readdir(directory); errno = 0) {
       const std::string_view name = entry->d_name;
       if (name.starts_with(prefix) && !name.starts_with('.')) out.emplace_back(name);

@@ -37,6 +37,9 @@ struct Totals {
   Number consumers{0};
   Number followed_consumers{0};  // of replicas that do not lead
   Number messages{0};
+  Number fetched_bytes{0};   // from the bucket
+  Number borrowed_cache{0};  // see ChunkCache::capacity()
+
   Number requests{0};  // to the API
   Number errors{0};
   Number dead_letters{0};          // copies that another stream has stored

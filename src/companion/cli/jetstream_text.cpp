@@ -230,6 +230,9 @@ constexpr Fact kStreamLimits[] = {
 constexpr Fact kStreamState[] = {
     {"Messages", "state.messages", Form::kNumber},
     {"Bytes", "state.bytes", Form::kBytes},
+    {"Offloaded Bytes", "martlet_offload.offloaded_bytes", Form::kBytes, false},
+    {"Offload Error", "martlet_offload.error", Form::kText, false},
+    {"Cleanup Error", "martlet_offload.cleanup_error", Form::kText, false},
 };
 constexpr Fact kStreamCounts[] = {
     {"Deleted Messages", "state.num_deleted", Form::kNumber, false},

@@ -312,16 +312,15 @@ Consumer::Found Consumer::FindNext(NextDelivery& next) {
   next = {};
   if (queue_ != nullptr && queue_->order() != nullptr) [[unlikely]]
     return queue_->order()->FindNext(queue_->settings().window, next);
-  const store::MessageLog& log = stream_.log();
   while (cursor_.has_selected()) {
     if (stream_.IsHidden(cursor_.next_selected())) return Found::kNothing;
-    if (log.Read(cursor_.next_selected(), next.message)) return Found::kMessage;
+    if (shared_.Read(cursor_.next_selected(), next.message)) return Found::kMessage;
     if (!stream_.DropDamaged(cursor_.next_selected())) return Found::kUnreadable;
   }
   while (cursor_.undelivered() > 0) {
     const uint64_t sequence = cursor_.NextMatch();
     if (stream_.IsHidden(sequence)) break;
-    if (log.Read(sequence, next.message)) return Found::kMessage;
+    if (shared_.Read(sequence, next.message)) return Found::kMessage;
     if (!stream_.DropDamaged(sequence)) return Found::kUnreadable;
   }
   return Found::kNothing;
@@ -377,7 +376,7 @@ bool Consumer::Send(const NextDelivery& next) {
   std::string_view body = message.body;
   if (config_.headers_only) {
     headers = message.headers;
-    AddHeader(headers, "Nats-Msg-Size", message.body.size());
+    AddHeader(headers, "Nats-Msg-Size", message.body_bytes());
     shown_headers = headers;
     body = {};
   }

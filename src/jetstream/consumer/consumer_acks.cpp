@@ -171,7 +171,7 @@ bool ConsumerAcks::FindAgain(NextDelivery& next) {
     const uint64_t sequence = state_.next_again();
     next.deliveries = state_.Redeliveries(sequence) + 2;
     if (GiveUpIfExhausted(sequence)) continue;
-    if (consumer_.stream().log().Read(sequence, next.message)) {
+    if (consumer_.Read(sequence, next.message)) {
       next.again = true;
       return true;
     }

@@ -52,4 +52,9 @@ void ConsumerContext::SendHeartbeat(std::string_view subject, const SequencePair
   SendHeaders(subject, headers);
 }
 
+bool ConsumerContext::Read(uint64_t sequence, store::StoredMessage& message) const {
+  const store::MessageLog& log = stream().log();
+  return config().headers_only ? log.ReadHead(sequence, message) : log.Read(sequence, message);
+}
+
 }  // namespace martlet::jetstream

@@ -11,6 +11,7 @@
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/context.h"
 #include "json/writer.h"
+#include "store/record.h"
 
 namespace martlet::jetstream {
 
@@ -66,6 +67,9 @@ class ConsumerContext {
   /// Publishes an advisory. `write(json)` adds the members after `stream` and `consumer`.
   template <class Write>
   void Tell(std::string_view event, std::string_view type, Write&& write) const;
+
+  /// For a delivery, which may need no body.
+  bool Read(uint64_t sequence, store::StoredMessage& message) const;
 
  private:
   // For Tell(): stream.h includes this header, so Stream is incomplete here.

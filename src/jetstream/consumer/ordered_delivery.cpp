@@ -107,7 +107,7 @@ FoundDelivery OrderedDelivery::FindNext(size_t window, NextDelivery& next) {
       }
     }
     if (is_unreadable && !rule_.reads_headers()) return FoundDelivery::kUnreadable;
-    if (!is_unreadable && stream.log().Read(sequence, next.message)) {
+    if (!is_unreadable && consumer_.Read(sequence, next.message)) {
       if (!next.was_held || cursor_.filter().Matches(next.message.subject))
         return FoundDelivery::kMessage;
       OnEnded(sequence);  // it could not be read when the filter changed

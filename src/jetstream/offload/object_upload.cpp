@@ -44,7 +44,7 @@ void ObjectUpload::OnErased(uint64_t sequence) {
 
 void ObjectUpload::Pack() {
   if (open_ == nullptr)
-    open_ = std::make_shared<ObjectBuilder>(shard_.NewId(), context_.settings.block_bytes / 4);
+    open_ = std::make_shared<ObjectBuilder>(shard_.NewId(), context_.settings.block_bytes / 32);
   const store::MessageLog& own = log();
   const store::SubjectFilter all;
   store::StoredMessage message;

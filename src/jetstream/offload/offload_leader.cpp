@@ -196,7 +196,7 @@ std::string OffloadLeader::Error() const {
                                          &upload_retry_.error, &recall_retry_.error}) {
     if (!error->empty()) return *error;
   }
-  return {};
+  return steps_.is_overdue() ? "the bucket does not answer" : "";
 }
 
 std::string OffloadLeader::CleanupError() const {

@@ -33,14 +33,18 @@ std::string OffloadReader::error() const {
 std::shared_ptr<const ChunkCache::Content> OffloadReader::Fetch(const OffloadObject& object,
                                                                 const ChunkPlace* place) {
   is_waiting_ = false;
+  const std::pair part(object.id, place == nullptr ? 0 : place->last);
   ChunkCache::Found found = shard_.cache.Get(state().folder(), object, place, waiter_);
   if (!found.error.empty()) {
     Fail(found.error);
+    failed_part_ = part;
   } else if (found.content == nullptr) {
     is_waiting_ = true;
     waits_at_errors_ = log().read_errors() + 1;
     RetrySoon();
     context_.disk->SetError("the bucket has not answered in time", 0);
+  } else if (part == failed_part_) {
+    error_.clear();
   }
   return std::move(found.content);
 }
@@ -56,35 +60,28 @@ bool OffloadReader::Read(uint64_t sequence, store::StoredMessage& message) {
   const auto place = std::ranges::lower_bound(head->index, sequence, {}, &ChunkPlace::last);
   const auto at = static_cast<size_t>(place - head->index.begin());
   present_ = Fetch(*object, &*place);
-  const uint64_t previous = at > 0                               ? place[-1].last
-                            : object == state().objects().data() ? 0
-                                                                 : object[-1].last;
-  ReadAhead(object, at + 1, ChunksAhead(previous, place->last));
+  // A filter may skip a few chunks.
+  constexpr ptrdiff_t kNear = 4;
+  const uint64_t near = at >= kNear                          ? place[-kNear].last
+                        : object == state().objects().data() ? 0
+                                                             : object[-1].last;
+  const size_t room = shard_.cache.capacity() / place->plain_bytes;
+  ReadAhead(object, at + 1,
+            runs_.OnChunk(place->last, near, log().state().first_sequence, room, now_ms()));
   return present_ != nullptr && (present_->chunk.Find(sequence, message) || lacks());
 }
 
-// It grows while a reader goes from one chunk to the next, so that a lone get fetches only its own.
-size_t OffloadReader::ChunksAhead(uint64_t previous_last, uint64_t last) {
-  constexpr size_t kAheadMax = 24;
-  constexpr size_t kRunsMax = 64;
-  const auto before = runs_.extract(previous_last);
-  if (runs_.size() >= kRunsMax) runs_.clear();
-  size_t& ahead = runs_[last];
-  return before ? ahead = std::min(3 * before.mapped() + 2, kAheadMax) : 0;
-}
-
 void OffloadReader::ReadAhead(const OffloadObject* object, size_t from, size_t chunks) {
-  // What does not fit would be evicted before it is read.
-  const auto readers = std::ranges::count_if(runs_, [](const auto& run) { return run.second > 0; });
-  size_t room = shard_.cache.capacity() / (1 + static_cast<size_t>(readers));
+  size_t room = shard_.cache.capacity() / 2;  // later chunks may be larger
   for (; chunks > 0 && object <= &state().objects().back(); ++object, from = 0) {
     const auto head = shard_.cache.Get(state().folder(), *object, nullptr, nullptr).content;
     if (head == nullptr) return;
-    for (; chunks > 0 && from < head->index.size(); ++from, --chunks) {
-      if (head->index[from].plain_bytes > room) return;
-      room -= head->index[from].plain_bytes;
-      shard_.cache.Get(state().folder(), *object, &head->index[from], nullptr);
-    }
+    const auto rest = std::span(head->index).subspan(from);
+    size_t count = 0;
+    while (count < std::min(chunks, rest.size()) && rest[count].plain_bytes <= room)
+      room -= rest[count++].plain_bytes;
+    shard_.cache.ReadAhead(state().folder(), *object, rest.first(count));
+    chunks = count < rest.size() ? 0 : chunks - count;
   }
 }
 

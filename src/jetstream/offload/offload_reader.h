@@ -4,14 +4,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "jetstream/offload/chunk_cache.h"
 #include "jetstream/offload/offload_part.h"
+#include "jetstream/offload/read_runs.h"
 
 namespace martlet::jetstream {
 
@@ -57,12 +58,12 @@ class OffloadReader final : public OffloadPart {
                                                    const ChunkPlace* place);
   bool Fail(const std::string& why);
   void RetrySoon();
-  size_t ChunksAhead(uint64_t previous_last, uint64_t last);
+
   void ReadAhead(const OffloadObject* object, size_t from, size_t chunks);
 
   const ChunkCache::Waiter waiter_;
   std::shared_ptr<const ChunkCache::Content> present_;
-  std::map<uint64_t, size_t> runs_;  // how far to read ahead, by the last sequence of a chunk
+  ReadRuns runs_;
   std::set<std::string> consumers_;
   std::vector<std::function<bool()>> parked_;
   uint64_t retry_at_ms_ = UINT64_MAX;
@@ -70,6 +71,7 @@ class OffloadReader final : public OffloadPart {
   uint64_t waits_at_errors_ = 0;
   std::string error_;
   uint64_t failed_at_ms_ = 0;
+  std::pair<uint64_t, uint64_t> failed_part_;  // object and chunk
 };
 
 }  // namespace martlet::jetstream

@@ -43,6 +43,7 @@ bool OffloadSteps::Continue() {
 }
 
 void OffloadSteps::Call(bucket::Workers::Run run, Then then) {
+  overdue_at_ms_ = UINT64_MAX;
   job_ = std::make_unique<BucketJob>(context_.engine, shard_.upkeep, std::move(run),
                                      [this] { context_.WantWork(); });
   then_ = std::move(then);
@@ -53,6 +54,8 @@ void OffloadSteps::List(const std::string& folder, const std::string& prefix,
   const auto names = std::make_shared<Names>();
   Call([=](bucket::Bucket& bucket) { return bucket.List(folder, prefix, *names); },
        [names, then = std::move(then)] { then(*names); });
+  constexpr uint64_t kListMs = 5000;
+  overdue_at_ms_ = now_ms() + kListMs + (prefix.empty() ? state().objects().size() : 0);
 }
 
 void OffloadSteps::Record(OffloadChange change, Then then) {

@@ -23,6 +23,8 @@ class OffloadSteps final : public OffloadPart {
   OffloadSteps(Context& context, OffloadReader& reader) : OffloadPart(context), reader_(reader) {}
 
   bool is_busy() const { return retry_ != nullptr; }
+  /// Whether a small request takes long. Its failure may be a minute away.
+  bool is_overdue() const { return job_ != nullptr && now_ms() >= overdue_at_ms_; }
   /// False: `retry`, which is borrowed and gets the outcome, says that it is too early.
   bool Begin(OffloadRetry& retry);
   /// In each turn. Returns whether a step has just ended.
@@ -51,6 +53,7 @@ class OffloadSteps final : public OffloadPart {
   std::unique_ptr<BucketJob> job_;
   std::unique_ptr<ObjectUpload> upload_;
   uint64_t awaited_changes_ = 0;
+  uint64_t overdue_at_ms_ = UINT64_MAX;
 };
 
 }  // namespace martlet::jetstream

@@ -44,7 +44,8 @@ std::vector<metrics::Diagnosis> OffloadDiagnosesOfShard(EngineContext& engine) {
 
 }  // namespace
 
-void WriteOffloadTotals(const std::vector<StreamRow>& rows, metrics::Exposition& out) {
+void WriteOffloadTotals(const std::vector<StreamRow>& rows, const Totals& totals,
+                        metrics::Exposition& out) {
   uint64_t bytes = 0;
   size_t stalled = 0;
   for (const StreamRow& row : rows) {
@@ -58,6 +59,9 @@ void WriteOffloadTotals(const std::vector<StreamRow>& rows, metrics::Exposition&
   out.Single({"martlet_offload_stalled_streams",
               "Streams whose uploads, reads or recall fail on this server."},
              stalled);
+  out.Single(
+      {"martlet_offload_fetched_bytes_total", "Bytes that readers have requested from the bucket."},
+      totals.fetched_bytes.load());
 }
 
 void WriteOffloadRows(const std::vector<StreamRow>& rows, metrics::Exposition& out) {

@@ -10,7 +10,8 @@
 namespace martlet::jetstream {
 
 /// `rows` are all of this server.
-void WriteOffloadTotals(const std::vector<StreamRow>& rows, metrics::Exposition& out);
+void WriteOffloadTotals(const std::vector<StreamRow>& rows, const Totals& totals,
+                        metrics::Exposition& out);
 void WriteOffloadRows(const std::vector<StreamRow>& rows, metrics::Exposition& out);
 
 /// For the replicas of this server. It suspends the calling turn.

@@ -292,7 +292,7 @@ std::string StreamMetrics(Context& asker, const ReportRequest& request) {
     WriteRaftMetrics(*cluster, out);
   }
   WriteQueueTotals(rows, asker.engine.directory.totals(), out);
-  WriteOffloadTotals(rows, out);
+  WriteOffloadTotals(rows, asker.engine.directory.totals(), out);
   const size_t streams = rows.size();
   const size_t consumers = CountConsumers(rows);
   LimitRows(rows, request.streams_max, request.consumers_max);

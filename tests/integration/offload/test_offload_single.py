@@ -120,6 +120,8 @@ def test_a_missing_mount_holds_up_only_old_messages(start, bucket, has_mount_poi
     assert error_code(app.try_api("STREAM.MSG.GET.S", seq=1)) == 10051
     assert app.once("$JS.API.DIRECT.GET.S", {"seq": 1}).status.startswith("500")
     assert app.add_consumer("S", "c")["num_pending"] == 40
+    app.add_consumer("S", "heads", headers_only=True)
+    assert app.pull("S", "heads", 1)[0].headers["Nats-Msg-Size"] == str(o.BODY_BYTES)
     assert "offload_stalled" in [one["kind"] for one in own.json("/diagz")["diagnoses"]]
     assert "martlet_offload_stalled_streams 1" in str(own.get("/metrics").body)
     away.rename(bucket)  # which would fail if the mount point had got files

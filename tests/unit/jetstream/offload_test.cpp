@@ -9,6 +9,7 @@
 #include "jetstream/offload/listed_folder.h"
 #include "jetstream/offload/object_format.h"
 #include "jetstream/offload/offload_plan.h"
+#include "jetstream/offload/read_runs.h"
 #include "store/log_stubs.h"
 
 namespace martlet::jetstream {
@@ -51,6 +52,29 @@ TEST(OffloadPlan, TakesWholeOldBlocksWithinItsMemory) {
   EXPECT_EQ(plan(39, {9 * kBlock, 16 * kBlock, 4}, 40), (Ranges{{40, 40}}));
   log.Remove(12);
   EXPECT_EQ(MessagesLeft(blocks, {5, 25}), 20);
+}
+
+TEST(OffloadReadRuns, ReadAheadAsFarAsAReaderIsFast) {
+  const auto farthest = [](uint64_t step, uint64_t pause_ms, size_t room, bool is_trimmed = false) {
+    ReadRuns runs;
+    size_t most = 0;
+    for (uint64_t at = 1; at < 500; ++at)
+      most = std::max(most, runs.OnChunk(at * step, at * step - 1, is_trimmed ? at * step : 1, room,
+                                         at * pause_ms));
+    return most;
+  };
+  EXPECT_EQ(farthest(50, 1, 1000), 0);
+  EXPECT_EQ(farthest(1, 3000, 1000), 1);
+  EXPECT_GT(farthest(1, 1, 1000), 300);
+  EXPECT_EQ(farthest(1, 1, 40), 20);
+  EXPECT_GT(farthest(50, 200, 1000, true), 50);
+}
+
+TEST(OffloadReadRuns, LeaveRoomForANewReaderBesideAFastOne) {
+  ReadRuns runs;
+  for (uint64_t at = 100; at < 3000; ++at) runs.OnChunk(at, at - 1, 1, 1000, 0);
+  runs.OnChunk(1, 0, 1, 1000, 0);
+  EXPECT_GE(runs.OnChunk(2, 1, 1, 1000, 30), 4);
 }
 
 TEST(OffloadFolder, TellsOwnNamesFromThoseOfOthers) {
