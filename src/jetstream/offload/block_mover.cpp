@@ -103,7 +103,7 @@ void BlockMover::BeginDraft() {
 void BlockMover::ContinueDraft() {
   store::LogStubs stubs(log());
   if (written_ == nullptr && stubs.Continue(*draft_, SliceBytes()))
-    return draft_->next != 0 ? context_.WantWork() : WriteDraft();
+    return draft_->next != 0 ? ContinueSoon() : WriteDraft();
   if (written_ != nullptr && !written_->error) return;
   const std::string error = written_ == nullptr
                                 ? absl::StrCat("message ", draft_->next, " cannot be read")

@@ -62,7 +62,7 @@ void ObjectUpload::Pack() {
     open_->Add(message);
     next_ = at + 1;
   }
-  context_.WantWork();
+  ContinueSoon();
 }
 
 void ObjectUpload::Send() {

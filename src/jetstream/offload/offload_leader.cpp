@@ -15,6 +15,7 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr uint64_t kDecideMs = 1000;
+constexpr uint64_t kGatherObjectMs = 10'000;
 
 std::vector<MemberId> AllMembers(const Replica& replica) {
   const raft::Members& members = replica.group().applied().members;
@@ -161,11 +162,15 @@ bool OffloadLeader::TryRewrite() {
 std::vector<UploadRange> OffloadLeader::DueRanges() {
   const int64_t after_ns = OffloadAfterNs(context_.stream->config());
   if (after_ns == 0 || state().folder().recall != 0 || log().torn_behind()) return {};
-  const bool is_tight = context_.engine.directory.totals().local_store() >
-                        context_.settings.options.max_store_bytes / 2;
-  const auto limits =
-      UploadLimits::Of(context_.settings.block_bytes, is_tight ? 0 : state().objects().size(),
-                       shard_.UploadBytes(), ShardOffload::kUploadsMax);
+  auto limits = UploadLimits::Of(context_.settings.block_bytes,
+                                 is_store_tight() ? 0 : state().objects().size(),
+                                 shard_.UploadBytes(), ShardOffload::kUploadsMax);
+  // A busy stream fills its objects, because each costs requests and syncs.
+  if (!is_store_tight() && After(log().state().last_time_ns, kSecondNs) > context_.now() &&
+      now_ms() < gathers_until_ms_) {
+    limits.least_bytes = limits.most_bytes - context_.settings.block_bytes / 2;
+    WakeAt(now_ms() + kDecideMs);
+  }
   return PlanUploads(store::LogStubs(log()).blocks(), state().up_to(), limits,
                      [&](uint64_t sequence) {
                        store::StoredMessage last;
@@ -184,6 +189,7 @@ bool OffloadLeader::TryUpload() {
   if (ranges.empty()) upload_retry_ = {};
   if (ranges.empty() || !steps_.Begin(upload_retry_)) return false;
   is_uploading_ = true;
+  gathers_until_ms_ = now_ms() + kGatherObjectMs;
   steps_.Upload(std::move(ranges), [this](std::vector<OffloadObject> objects) {
     if (log().removed() > 0) scanned_gaps_ = UINT64_MAX;
     steps_.Record({state().folder(), {}, std::move(objects)}, [this] { is_uploading_ = false; });

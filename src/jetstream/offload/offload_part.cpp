@@ -49,10 +49,17 @@ size_t OffloadPart::SliceBytes() {
   const uint64_t added = std::min<uint64_t>(
       totals.last_sequence - std::exchange(sliced_at_, totals.last_sequence), block_bytes);
   const size_t bytes =
-      block_bytes / 32 + std::min(2 * added * (totals.bytes / (totals.messages + 1)), block_bytes);
+      block_bytes / 16 + std::min(2 * added * (totals.bytes / (totals.messages + 1)), block_bytes);
   context_.steps += StepsFor(bytes);
   return bytes;
 }
+
+bool OffloadPart::is_store_tight() const {
+  return context_.engine.directory.totals().local_store() >
+         context_.settings.options.max_store_bytes / 2;
+}
+
+void OffloadPart::ContinueSoon() { is_store_tight() ? context_.WantWork() : WakeAt(now_ms() + 1); }
 
 bool OffloadPart::SyncPlainLog() {
   StreamStorage& storage = context_.stream->storage();

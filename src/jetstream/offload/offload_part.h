@@ -48,6 +48,9 @@ class OffloadPart {
   bool IsDue(uint64_t time_ms);
   /// How much to copy in this turn. It grows with what is published, so as to keep up with that.
   size_t SliceBytes();
+  /// For the next slice. The pause leaves the CPU to the threads of clients.
+  void ContinueSoon();
+  bool is_store_tight() const;
   /// Of a plain stream: makes its log durable. False: the disk says why.
   bool SyncPlainLog();
 
