@@ -108,6 +108,9 @@ def test_tarball(root, built):
     root.run("sh", "-ec", "cd /tmp; tar xf /srv/martlet.tar.gz; mv martlet-* 'any place';"
              "ln -s 'any place/bin/martlet-server' nats-server", user=NOBODY)
     check_serves(root, "/tmp/nats-server", "/tmp/any place/bin/martlet")
+    root.path("/srv/s3.conf").write_text('jetstream { offload { url: "s3://b", endpoint: "http://127.0.0.1:1" } }')
+    tried = root.run("/tmp/any place/bin/martlet", "doctor", "-c", "/srv/s3.conf", "--only", "offload", check=False)
+    assert "cannot read credentials" in tried.stdout  # which comes after libcurl is loaded
 
 
 def test_meson_install_outlives_its_clone(root, built, tmp_path):
