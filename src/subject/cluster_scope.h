@@ -14,7 +14,11 @@ namespace martlet::subject {
 inline std::string DomainOfCluster(std::string_view name) {
   std::string domain(name);
   std::ranges::replace_if(
-      domain, [](char c) { return c == '.' || c == '*' || c == '>' || (c >= 0 && c <= ' '); }, '-');
+      domain,
+      [](char c) {
+        return c == '.' || c == '*' || c == '>' || static_cast<unsigned char>(c) <= ' ';
+      },
+      '-');
   return domain;
 }
 

@@ -1,10 +1,6 @@
 // One shard's memory of recent matches.
 #pragma once
 
-#if defined(__SSE2__)
-#include <emmintrin.h>
-#endif
-
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "subject/find_tag.h"
 #include "subject/match_result.h"
 #include "subject/subject.h"
 #include "subject/subject_index.h"
@@ -158,18 +155,7 @@ class MatchCache {
     std::array<uint16_t, kWays> at{};
 
     /// A bit for each way that has this tag.
-    uint32_t Find(uint16_t tag) const {
-#if defined(__SSE2__)
-      const __m128i all = _mm_load_si128(reinterpret_cast<const __m128i*>(at.data()));
-      const __m128i equal = _mm_cmpeq_epi16(all, _mm_set1_epi16(static_cast<int16_t>(tag)));
-      const __m128i packed = _mm_packs_epi16(equal, _mm_setzero_si128());
-      return static_cast<uint32_t>(_mm_movemask_epi8(packed));
-#else
-      uint32_t ways = 0;
-      for (size_t i = 0; i < kWays; ++i) ways |= static_cast<uint32_t>(at[i] == tag) << i;
-      return ways;
-#endif
-    }
+    uint32_t Find(uint16_t tag) const { return FindTag(at, tag); }
   };
 
   struct alignas(64) Set {
