@@ -103,9 +103,14 @@ bool OffloadLeader::TryDrop() {
   constexpr size_t kDroppedMax = 1024;
   if (context_.stream->has_backups() || !IsDue(record_retry_.not_before_ms)) return false;
   const store::LogBlocks& blocks = store::LogStubs(log()).blocks();
-  const bool scans_all = std::exchange(scanned_gaps_, log().removed()) != log().removed() ||
-                         (state().has_erased() && to_rewrite_.empty());
-  if (scans_all) to_rewrite_.clear();
+  const bool scans_all =
+      (scanned_gaps_ != log().removed() || (state().has_erased() && to_rewrite_.empty())) &&
+      IsDue(scans_from_ms_);
+  if (scans_all) {
+    scanned_gaps_ = log().removed();
+    scans_from_ms_ = now_ms() + blocks.size();  // so that it takes a fixed share of the time
+    to_rewrite_.clear();
+  }
   OffloadChange change = {state().folder()};
   std::vector<std::string> names;
   for (const OffloadObject& object : state().objects()) {

@@ -49,6 +49,7 @@ class OffloadLeader final : public OffloadPart {
   std::string awaited_server_;  // in a recall
   uint64_t recall_ = 0;         // that this leader has begun
   uint64_t decides_at_ms_ = 0;
+  uint64_t scans_from_ms_ = 0;
   uint64_t gathers_until_ms_ = 0;
   uint64_t recall_check_at_ms_ = 0;
   uint64_t scanned_gaps_ = UINT64_MAX;  // those of the log at the last look at all objects
