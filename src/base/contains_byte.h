@@ -30,10 +30,10 @@ namespace martlet::base {
   if (size > 16 && size <= 32)
     return has(_mm_loadu_si128(at(0))) || has(_mm_loadu_si128(at(size - 16)));
 #elif defined(__AARCH64EL__)
-  const auto* const front = reinterpret_cast<const uint8_t*>(text.data());
+  const auto* const front = reinterpret_cast<const unsigned char*>(text.data());
   const size_t size = text.size();
   const auto has = [byte](uint8x16_t block) {
-    return vmaxvq_u8(vceqq_u8(block, vdupq_n_u8(static_cast<uint8_t>(byte)))) != 0;
+    return vmaxvq_u8(vceqq_u8(block, vdupq_n_u8(static_cast<unsigned char>(byte)))) != 0;
   };
   if (size >= 8 && size <= 16) return has(vcombine_u8(vld1_u8(front), vld1_u8(front + size - 8)));
   if (size > 16 && size <= 32) return has(vld1q_u8(front)) || has(vld1q_u8(front + size - 16));

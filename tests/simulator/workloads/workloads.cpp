@@ -23,8 +23,9 @@ std::vector<Message> ReadStream(World& world, Chance& chance, const std::string&
   constexpr int64_t kBatch = 200;
   NatsClient client(world, chance, consumer + "-" + name);
   client.CreateConsumer(name, consumer, R"("ack_policy":"none")");
+  const std::string path = name + "." + consumer;
   for (std::vector<Message> messages;;) {
-    const std::vector<Message> batch = client.Fetch(name + "." + consumer, kBatch, kSecond);
+    const std::vector<Message> batch = client.Fetch(path, kBatch, kSecond);
     if (batch.empty()) return messages;
     messages.insert(messages.end(), batch.begin(), batch.end());
   }
