@@ -55,19 +55,21 @@ if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimiz
   add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
 endif
 
+# As shared libraries these would need the host's libstdc++, or a later glibc than the tarball may ask for.
+static_if_portable = get_option('portable') ? {'static': true} : {}
 threads_dep = dependency('threads')
 uring_dep = dependency('liburing', version: '>=2.3', include_type: 'system')
 openssl_dep = dependency('openssl', version: '>=3.0', include_type: 'system')
 sodium_dep = dependency('libsodium', include_type: 'system')
-crypt_dep = meson.get_compiler('cpp').find_library('crypt')
+crypt_dep = cxx.find_library('crypt', kwargs: static_if_portable)
 cli11_dep = dependency('CLI11', include_type: 'system')
 rapidjson_dep = dependency('RapidJSON', include_type: 'system')
 zlib_dep = dependency('zlib', include_type: 'system')
-snappy_dep = dependency('snappy', include_type: 'system')
+snappy_dep = dependency('snappy', include_type: 'system', kwargs: static_if_portable)
 isal_dep = dependency('libisal', include_type: 'system')
-absl_map_dep = dependency('absl_flat_hash_map', include_type: 'system')
-absl_time_dep = dependency('absl_time', include_type: 'system')
-absl_status_dep = dependency('absl_statusor', include_type: 'system')
+absl_map_dep = dependency('absl_flat_hash_map', include_type: 'system', kwargs: static_if_portable)
+absl_time_dep = dependency('absl_time', include_type: 'system', kwargs: static_if_portable)
+absl_status_dep = dependency('absl_statusor', include_type: 'system', kwargs: static_if_portable)
 # Debian's mimalloc has no pkg-config file, so it is looked up as a library.
 mimalloc_dep = cxx.find_library('mimalloc', has_headers: 'mimalloc.h', required: false)
 if get_option('mimalloc').disabled()
@@ -79,16 +81,22 @@ endif
 public_inc = include_directories('include')
 subdir('src')
 
+older_glibc_lib = static_library('older_glibc', 'tools/packaging/older_glibc.cpp', build_by_default: false)
+portable_dep = declare_dependency()
+if get_option('portable')
+  portable_dep = declare_dependency(link_whole: older_glibc_lib, link_args: '-static-libstdc++')
+endif
+
 # Declared here so that it lands in the top of the build directory.
 martlet_server = executable('martlet-server', 'src/main.cpp',
   # Of a template that several libraries instantiate, the linker keeps the first copy: these have the fastest.
   link_whole: [delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
-  dependencies: [precompiled_dep, server_dep, mimalloc_dep],
+  dependencies: [precompiled_dep, server_dep, mimalloc_dep, portable_dep],
   override_options: cold_options,
   install: true)
 if get_option('companion')
   martlet_cli = executable('martlet', 'src/companion/cli/main.cpp',
-    dependencies: [cli_dep, mimalloc_dep],
+    dependencies: [cli_dep, mimalloc_dep, portable_dep],
     override_options: cold_options,
     install: true)
   data_cli = martlet_cli

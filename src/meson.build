@@ -46,7 +46,8 @@ subdir('shard')
 subdir('control')
 subdir('tuning')
 subdir('server')
-if not get_option('fuzzers')  # clang links its sanitizers into programs only
+# Clang links its sanitizers into programs only, and not all static libraries fit into a shared one.
+if not get_option('fuzzers') and not get_option('portable')
   subdir('embed')
 endif
 subdir('sim')

@@ -19,6 +19,7 @@ base_cold_lib = static_library('base_cold',
   'stream_sink.cpp',
   'syslog_sink.cpp',
   'syslog_target.cpp',
+  'system_ca.cpp',
   'tuning_text.cpp',
   'unix_socket.cpp',
   'url.cpp',
@@ -51,6 +52,7 @@ base_dep = declare_dependency(link_with: [base_lib, base_cold_lib, base_catching
   dependencies: [threads_dep, absl_map_dep, absl_status_dep])
 
 # Apart from the rest, so that only what stores streams links Boost.
-context_dep = cxx.find_library('boost_context', has_headers: 'boost/context/detail/fcontext.hpp')
+context_dep = cxx.find_library('boost_context', has_headers: 'boost/context/detail/fcontext.hpp',
+  kwargs: static_if_portable)
 fiber_lib = static_library('fiber', 'fiber.cpp', dependencies: [base_dep, context_dep])
 fiber_dep = declare_dependency(link_with: fiber_lib, dependencies: [base_dep, context_dep])

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/system_ca.h"
 
 namespace martlet::bucket {
 namespace {
@@ -129,7 +130,10 @@ absl::StatusOr<int64_t> CurlSession::Send(const HttpRequest& request,
   set(CURLOPT_AWS_SIGV4, signer_.c_str());
   set(CURLOPT_USERNAME, credentials.id.c_str());
   set(CURLOPT_PASSWORD, credentials.secret.c_str());
-  if (!ca_file_.empty()) set(CURLOPT_CAINFO, ca_file_.c_str());
+  if (const char* const file = ca_file_.empty() ? SystemCaFile() : ca_file_.c_str())
+    set(CURLOPT_CAINFO, file);
+  // Or libcurl would trust the system's folder of authorities as well.
+  if (!ca_file_.empty()) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_CONNECTTIMEOUT, kConnectSeconds);
   set(CURLOPT_LOW_SPEED_LIMIT, kStalledBytes);

@@ -13,6 +13,7 @@
 #include "base/go_text.h"
 #include "transport/ocsp_http.h"
 #include "transport/ocsp_messages.h"
+#include "transport/system_trust.h"
 #include "transport/tls_context_state.h"
 
 namespace martlet::transport {
@@ -51,7 +52,7 @@ OpensslPtr<X509> FindIssuer(const TlsContext::State& state) {
   X509_STORE* store = ::SSL_CTX_get_cert_store(state.context.get());
   if (state.options.ca_file.empty()) {
     store = system.get();
-    ::X509_STORE_set_default_paths(store);
+    TrustSystemAuthorities(store);
   }
   if (::X509_STORE_CTX_init(lookup.get(), store, certificate, nullptr) != 1) return nullptr;
   const OpensslPtr<CertificateStack> named(

@@ -14,6 +14,7 @@
 #include "transport/certificate_chain.h"
 #include "transport/certificate_choice.h"
 #include "transport/pem_files.h"
+#include "transport/system_trust.h"
 #include "transport/tls_capture.h"
 #include "transport/tls_context_state.h"
 #include "transport/tls_names.h"
@@ -203,7 +204,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(
   if (!options.ca_file.empty()) {
     if (absl::Status read = ReadAuthorities(context, options.ca_file); !read.ok()) return read;
   } else if (options.verify || options.verify_optional) {
-    ::SSL_CTX_set_default_verify_paths(context);
+    TrustSystemAuthorities(::SSL_CTX_get_cert_store(context));
   }
   ::SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                      SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);

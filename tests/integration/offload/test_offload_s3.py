@@ -2,6 +2,7 @@
 import contextlib
 import http.server
 import re
+import shutil
 import subprocess
 import threading
 
@@ -9,6 +10,7 @@ import pytest
 
 import offloaded as o
 import server_process
+import tls_pki
 from harness import wait_for
 from minio_server import KEY, SECRET, minio_program, running_minio, signed_curl
 
@@ -75,6 +77,20 @@ def test_doctor_names_what_is_wrong(martlet, minio, tmp_path):
     assert "NoSuchBucket" in doctor(martlet, tmp_path, s3_config(url, authority, "s3://other"))
     for config in [s3_config(url), s3_config(url.replace("127.0.0.1", "localhost"), authority)]:
         assert "certificate cannot be verified" in doctor(martlet, tmp_path, config)
+
+
+def test_ca_file_replaces_the_authorities_of_the_system(martlet, minio, tmp_path):
+    if subprocess.run(["unshare", "-rm", "true"], check=False).returncode:
+        (pytest.fail if server_process.STRICT else pytest.skip)("needs a mount namespace")
+    url, setting = minio
+    certs = tmp_path / "certs"
+    certs.mkdir()
+    shutil.copy(setting.split('"')[1], certs / "ca-certificates.crt")
+    subprocess.run(["openssl", "rehash", certs], check=True)
+    trusting = ["unshare", "-rm", "sh", "-ec", 'mount --bind "$0" /etc/ssl/certs; exec "$@"', certs, *martlet]
+    assert "answers four requests" in doctor(trusting, tmp_path, s3_config(url))
+    other = tls_pki.trusting(tls_pki.authority())
+    assert "certificate cannot be verified" in doctor(trusting, tmp_path, s3_config(url, other))
 
 
 @contextlib.contextmanager
