@@ -1,16 +1,12 @@
 // The instruction of a loop that waits for another core.
 #pragma once
 
-#if defined(__x86_64__) || defined(__i386__)
-#include <immintrin.h>
-#endif
-
 namespace martlet::base {
 
 /// Briefly leaves the core's resources to its other hyper-thread.
 inline void Pause() {
 #if defined(__x86_64__) || defined(__i386__)
-  _mm_pause();
+  __builtin_ia32_pause();  // the header of _mm_pause() is slow to compile
 #elif defined(__aarch64__)
   asm volatile("isb" ::: "memory");  // "yield" does nothing on most cores
 #endif

@@ -36,7 +36,7 @@ std::vector<uint64_t> LogDeadlines::DueIn(uint64_t first, uint64_t last, int64_t
   return due;
 }
 
-void LogDeadlines::Add(uint64_t block, const StoredMessage& message) {
+[[gnu::noinline]] void LogDeadlines::Add(uint64_t block, const StoredMessage& message) {
   const int64_t due = std::max(deadline_of_(message), kUnknown);
   if (due == kNone) return;
   // A mirror adds old messages, each of which would otherwise ask for another scan.

@@ -102,7 +102,7 @@ void Subjects::RemoveMessage(uint32_t id, uint64_t sequence) {
   if (latest_ == id) latest_ = 0;
 }
 
-void Subjects::EndLoad() {
+[[gnu::noinline]] void Subjects::EndLoad() {
   if (loading_ == nullptr) return;
   std::move(*loading_).Drain([&](uint32_t id) {
     greatest_ = id;
