@@ -25,7 +25,6 @@ RETRY_SECONDS = 0.5
 NO_LEADER = 10008  # an error code of JetStream
 HERE = os.path.dirname(os.path.abspath(__file__))
 SERVER = os.path.join(HERE, "..", "build", "martlet-server")
-MARTLET = os.path.join(HERE, "..", "build", "martlet")
 
 
 def show_publish_subscribe(port):
@@ -246,7 +245,7 @@ def tour(program, martlet, arguments, log):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--server", default=SERVER, help="server program")
-    parser.add_argument("--martlet", default=MARTLET, help="companion command")
+    parser.add_argument("--martlet", default="", help="the companion command, to show its `cluster upgrade`")
     parser.add_argument("arguments", nargs="*", help="arguments for the server, behind --")
     options = parser.parse_args()
     with tempfile.TemporaryFile("w+", errors="replace") as log:

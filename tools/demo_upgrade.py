@@ -55,9 +55,24 @@ def pass_order(number: int, publisher: Client, consumer: Client) -> None:
     consumer.publish(message.reply, "+ACK")
 
 
+def run_beside(work: Callable[[], None], *words: str) -> None:
+    """Repeats `work` until the command has ended."""
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as command, \
+            contextlib.ExitStack() as stack:
+        stack.callback(command.kill)
+        while command.poll() is None:
+            work()
+        output, errors = command.communicate()
+    if command.returncode != 0:
+        raise DemoError(output + errors)
+    for line in output.splitlines():
+        if "pgraded" in line:
+            print("   " + line)
+
+
 def show_upgrade(start: Callable[..., Server], program: str, martlet: str, folder: pathlib.Path) -> None:
     print("\n9. Upgrade. Three servers with TLS get a new binary. Their clients never reconnect and never retry.")
-    for needed in ("openssl", martlet):
+    for needed in filter(None, ("openssl", martlet)):
         if not shutil.which(needed):
             print(f"   skipped: it needs the program {os.path.basename(needed)}")
             return
@@ -76,24 +91,23 @@ def show_upgrade(start: Callable[..., Server], program: str, martlet: str, folde
     consumer.subscribe("_INBOX.orders", 1)
 
     install(program, binary)
-    print("   $ martlet cluster upgrade", flush=True)
-    orders, longest = 0, 0.0
-    with subprocess.Popen([martlet, "cluster", "upgrade", "-s", f"tls://admin:secret@127.0.0.1:{c.port}",
-                           "--tlsca", folder / "cert.pem"],
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as command, \
-            contextlib.ExitStack() as stack:
-        stack.callback(command.kill)
-        while command.poll() is None:
-            begin = time.monotonic()
-            orders += 1
-            pass_order(orders, publisher, consumer)
-            longest = max(longest, time.monotonic() - begin)
-        output, errors = command.communicate()
-    if command.returncode != 0:
-        raise DemoError(output + errors)
-    for line in output.splitlines():
-        if "pgraded" in line:
-            print("   " + line)
+    delays: list[float] = []
+
+    def order() -> None:
+        begin = time.monotonic()
+        pass_order(len(delays) + 1, publisher, consumer)
+        delays.append(time.monotonic() - begin)
+
+    if martlet:
+        print("   $ martlet cluster upgrade", flush=True)
+        run_beside(order, martlet, "cluster", "upgrade", "-s", f"tls://admin:secret@127.0.0.1:{c.port}",
+                   "--tlsca", str(folder / "cert.pem"))
+    else:
+        for server in (a, b, c):
+            print(f"   $ martlet-server -sl upgrade={server.process.pid}", flush=True)
+            run_beside(order, str(binary), "-sl", f"upgrade={server.process.pid}")
+            wait_until(server.is_healthy, "the upgraded server to catch up")
+    orders, longest = len(delays), max(delays, default=0)
     expect(all(os.path.samefile(f"/proc/{server.process.pid}/exe", binary) for server in (a, b, c)),
            "all servers run the new file")
     expect(publisher.request("$JS.API.STREAM.INFO.ORDERS", "")["state"]["messages"] == orders, "no order is twice")

@@ -86,12 +86,14 @@ def test_a_wrong_step_is_noticed(commands, tmp_path):
         follow(f"```sh\n{commands}\n```\n```text\nyes\n```\n", tmp_path, {})
 
 
-def test_demo(server_command, martlet):
+@pytest.mark.parametrize("with_companion", [False, True])
+def test_demo(server_command, martlet, with_companion):
     demo = subprocess.run([sys.executable, ROOT / "tools/demo.py", "--server", server_command[0],
-                           "--martlet", martlet[0], "--", *server_command[1:]],
+                           *(["--martlet", martlet[0]] if with_companion else []), "--", *server_command[1:]],
                           capture_output=True, text=True, check=False)
     assert demo.returncode == 0, demo.stdout + demo.stderr
     failover = "have all 100 messages, none twice" if HAS_REPLICATION else "built without replication"
     for line in ("B has routes to A and C", "reconnected to", "100 of 100 messages", failover):
         assert line in demo.stdout
-    assert not HAS_REPLICATION or "3 of 3 members upgraded" in demo.stdout
+    assert not HAS_REPLICATION or ("3 of 3 members upgraded" in demo.stdout if with_companion
+                                   else demo.stdout.count("Upgraded from") == 3)
