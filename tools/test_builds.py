@@ -15,6 +15,7 @@ import threading
 import time
 from typing import IO
 
+import test_programs
 from test_results import Cost, Result
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -156,11 +157,10 @@ class Build:
 
     def _build(self):
         directory = self.stage.directory
-        # Benchmarks and the like are built only where their warnings count.
-        target = "all" if self.options.werror and self.stage.name == "release" else "meson-test-prereq"
         if not configure(self.stage, self._run, self.options.strict):
             self.result.fail("meson could not configure " + directory)
-        elif self._run(["ninja", "-C", directory, target]):
+        elif self._run(["ninja", "-C", directory, "build.ninja"]) or self._run(
+                ["ninja", "-C", directory, *self._targets()]):
             self.result.fail("the build in %s failed" % directory)
         else:
             self.built = True
@@ -170,6 +170,16 @@ class Build:
         for compiled in filter(None, self.warned.values()):
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(os.path.join(ROOT, directory, compiled))
+
+    def _targets(self) -> list[str]:
+        # Benchmarks and the like are built only where their warnings count.
+        if self.options.werror and self.stage.name == "release":
+            return ["all"]
+        rotation = self.options.rotation
+        if not rotation or not rotation.is_short:
+            return ["meson-test-prereq"]
+        programs = rotation.select(test_programs.load(os.path.join(ROOT, self.stage.directory)), sanitized=False)
+        return sorted({target for one in programs for target in one.targets})
 
     def _run(self, command):
         """Its exit status. The compiler's warnings are noted: with -Werror no build would share ccache's

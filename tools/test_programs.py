@@ -37,6 +37,7 @@ class Program:
     is_parallel: bool = True
     is_gtest: bool = False
     may_skip: bool = True
+    targets: Sequence[str] = ()  # what ninja has to build for it
 
 
 @dataclasses.dataclass(frozen=True)
@@ -64,12 +65,15 @@ class Outcome:
 
 def load(build: str) -> list[Program]:
     programs = []
+    files = {target["id"]: os.path.relpath(target["filename"][0], build)
+             for target in json.loads(subprocess.check_output(["meson", "introspect", build, "--targets"]))}
     for test in json.loads(subprocess.check_output(["meson", "introspect", build, "--tests"])):
         suite, *tags = (name.removeprefix("martlet:") for name in test["suite"])
         programs.append(Program(
             test["name"], suite, test["cmd"], test["env"], test["workdir"] or build, tags,
             test["timeout"] * LONG_TIMEOUT_FACTOR if suite == "long" else TIMEOUT_SECONDS,
-            test["priority"], test["is_parallel"], test["protocol"] == "gtest"))
+            test["priority"], test["is_parallel"], test["protocol"] == "gtest",
+            targets=[files[target] for target in test["depends"]]))
     return [part for program in programs for part in split(program)]
 
 

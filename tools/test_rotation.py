@@ -10,13 +10,13 @@ BACKENDS = ("io_uring", "epoll")
 SANITIZERS = ("asan", "tsan")
 COUNT = len(BACKENDS) * len(SANITIZERS) * PARTS
 # The suites of which a run takes one part.
-DIVIDED_IF_SHORT = ("integration",)
 DIVIDED_IN_RELEASE = ("interop", "timing")
 DIVIDED_WITH_SANITIZER = ("transcripts",)
-ALWAYS = "always"  # the tag of programs that the release build runs in every rotation, on all their backends
+ALWAYS = "always"  # the tag of programs that the release build runs in each run of CI, on all their backends
 ROTATED = "rotated"  # the tag of programs that are divided although their suite is not
 SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
-SANITIZED_PARTS = 8  # of the suite integration; the seed chooses one
+SMALL_PARTS = 8  # of the suite integration, for a sanitizer or a short run; the seed chooses one
+SHORT_SUITES = ("unit", "structure", "transcripts", "integration")  # the fuzz targets take minutes to compile
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +39,9 @@ class Rotation:
         return self.number % PARTS
 
     def select(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
-        always = [one for one in programs if ALWAYS in one.tags and not sanitized]
+        if self.is_short:
+            programs = [one for one in programs if one.suite in SHORT_SUITES]
+        always = [one for one in programs if ALWAYS in one.tags and not sanitized and not self.is_short]
         others = sorted((one for one in programs if one not in always), key=lambda one: (one.suite, one.name))
         chosen = self._share(on_backends(others, Rotation(self.number).backends), sanitized)
         if self.both_backends and not sanitized:
@@ -47,18 +49,19 @@ class Rotation:
         return always + chosen
 
     def _share(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
-        divided = DIVIDED_WITH_SANITIZER if sanitized else DIVIDED_IF_SHORT if self.is_short else DIVIDED_IN_RELEASE
+        divided = DIVIDED_WITH_SANITIZER if sanitized else DIVIDED_IN_RELEASE
+        is_small = sanitized or self.is_short
         chosen, in_turns = [], []
         for suite, group in itertools.groupby(programs, lambda one: one.suite):
             members = list(group)
             if suite in SAMPLES:
                 chosen += random.Random(self.seed).sample(members, min(SAMPLES[suite], len(members)))
-            elif suite == "integration" and sanitized:
-                chosen += members[self.seed % SANITIZED_PARTS::SANITIZED_PARTS]
+            elif suite == "integration" and is_small:
+                chosen += members[self.seed % SMALL_PARTS::SMALL_PARTS]
             elif suite in divided:
                 in_turns += members
             else:
-                tag = HEAVY if sanitized else ROTATED
+                tag = HEAVY if is_small else ROTATED
                 chosen += [one for one in members if tag not in one.tags]
                 in_turns += [one for one in members if tag in one.tags]
         return chosen + in_turns[self.part::PARTS]

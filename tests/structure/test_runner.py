@@ -18,7 +18,7 @@ from harness import wait_for
 from server_process import STRICT
 from test_programs import Outcome, Program
 from test_retries import retry_reason
-from test_rotation import ALWAYS, BACKENDS, COUNT, SAMPLES, SANITIZED_PARTS, SANITIZERS, Rotation
+from test_rotation import ALWAYS, BACKENDS, COUNT, SAMPLES, SANITIZERS, SMALL_PARTS, Rotation
 from tidy_selection import select
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -192,7 +192,7 @@ def programs(server_command):
 @pytest.mark.parametrize("chosen", BACKENDS)
 def test_the_rotations_together_run_every_program_on_each_backend(programs, sanitizer, chosen):
     programs = [one for one in programs if one.suite not in SAMPLES]
-    rotations = [one for one in (Rotation(n, seed=seed) for n in range(COUNT) for seed in range(SANITIZED_PARTS))
+    rotations = [one for one in (Rotation(n, seed=seed) for n in range(COUNT) for seed in range(SMALL_PARTS))
                  if one.backends == [chosen] and sanitizer in (None, one.sanitizer)]
     ran = {one.name for rotation in rotations for one in rotation.select(programs, bool(sanitizer))}
     assert {one.name if one.name in ran else re.sub("(io_uring|epoll)$", chosen, one.name) for one in programs} == ran
@@ -220,6 +220,14 @@ def test_every_rotation_checks_that_data_is_safe(programs, number):
     guards = [one for one in programs if re.match("saved-stores|stream-crashes|power-cuts|histories", one.name)]
     assert len(guards) >= 4 and all(ALWAYS in one.tags for one in guards)
     assert all(one in Rotation(number).select(programs, False) for one in guards)
+
+
+def test_a_short_run_needs_the_server_and_no_fuzz_target(programs):
+    chosen = Rotation(0, is_short=True).select(programs, False)
+    targets = {target for one in chosen for target in one.targets}
+    assert {one.suite for one in chosen} == {"unit", "structure", "transcripts", "integration"}
+    assert {"martlet-server", "tests/unit/store/store_test"} <= targets
+    assert "tests/fuzz/config_replay" in {target for one in programs for target in one.targets} - targets
 
 
 def test_clang_tidy_sees_all_changes_in_each_rotation_and_the_rest_in_one():
