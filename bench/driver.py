@@ -43,12 +43,6 @@ def medians(rounds: Sequence[Figures]) -> Figures:
     return {name: statistics.median(one[name] for one in rounds if name in one) for name in figure_names(rounds)}
 
 
-def median_ratios(ours: Sequence[Figures], theirs: Sequence[Figures]) -> Figures:
-    """Divides within each round. A round counts if both have the figure and theirs is not zero."""
-    return medians([{name: above[name] / below[name] for name in above if below.get(name)}
-                    for above, below in zip(ours, theirs)])
-
-
 def print_row(*cells: object) -> None:
     print("| " + " | ".join(map(str, cells)) + " |", flush=True)
 

@@ -11,8 +11,8 @@ memory     Growth of resident memory for each connected, persistent session with
 reconnect  Such sessions lose their connections, are sent a message each, and return at once, each to another of three
            members. Mosquitto has no cluster.
 
-Payloads have 128 bytes, and the stores are in TMPDIR. A cell has the median of the rounds and, for the peers, that of
-Martlet's figure over theirs in the same round. A lost message, or any failure of Martlet, makes the exit status 1.
+Payloads have 128 bytes, and the stores are in TMPDIR. A cell has the median of the rounds and, for the peers,
+Martlet's over theirs. A lost message, or any failure of Martlet, makes the exit status 1.
 """
 import argparse
 import contextlib
@@ -29,7 +29,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from driver import Figures, cpu_seconds, figure_names, median_ratios, medians, print_header, print_row, run_rounds
+from driver import Figures, cpu_seconds, figure_names, medians, print_header, print_row, run_rounds
 
 from fleet import Failed, Fleet
 
@@ -153,8 +153,10 @@ def three_digits(value: float) -> str:
 def cell(label: str, own: list[Figures], martlet: list[Figures]) -> str:
     if not any(own):
         return ""
-    median, ratios = three_digits(medians(own)[label]), median_ratios(martlet, own)
-    return f"{median} ({three_digits(ratios[label])})" if label in ratios and own is not martlet else median
+    median, ours = medians(own)[label], medians(martlet).get(label)
+    if own is martlet or ours is None or median == 0:
+        return three_digits(median)
+    return f"{three_digits(median)} ({three_digits(ours / median)})"
 
 
 def compare(scenario: Scenario, commands: dict[str, list[str]], rounds: int) -> dict[str, Exception]:

@@ -5,6 +5,8 @@ from typing import Any
 
 from plan import Comparison, Report, Scenario
 
+NOISE = 1.1  # without an interval, a smaller ratio says nothing
+
 
 @dataclass(frozen=True)
 class Figure:
@@ -12,13 +14,16 @@ class Figure:
     primary: bool
     label: str
     values: list[str]  # for each server
-    verdicts: list[str]  # for each but the first
+    ratios: list[str]  # of the first server to each other one
     gain: tuple[float, float, float] | None  # of Martlet over the reference: low, estimate, high; above 1 is better
 
     @property
     def direction(self) -> int:
         """1 if Martlet is better, -1 if it is worse, 0 if the interval allows both."""
-        return (self.gain[0] > 1) - (self.gain[2] < 1) if self.gain else 0
+        if not self.gain:
+            return 0
+        least = NOISE if self.gain[0] == self.gain[2] else 1
+        return (min(self.gain) > least) - (max(self.gain) < 1 / least)
 
     @property
     def outcome(self) -> str:
@@ -35,19 +40,16 @@ def quantity(value: float, unit: str) -> str:
     return number + {"1/s": "", "us": " µs"}.get(unit, " " + unit)
 
 
-def ratio_of(server: dict[str, Any], inverse: bool) -> tuple[float, float, float] | None:
-    """Of the server to the first one: low, estimate, high."""
-    ratio = server.get("own_ratio")
-    if not ratio or not ratio["low"] or not ratio["high"]:
+def ratio_of(first: dict[str, Any], other: dict[str, Any], inverse: bool = False) -> tuple[float, float, float] | None:
+    """The quotient of the medians, between the ends of the interval that the rounds give for it."""
+    ratio = other.get("own_ratio")
+    if not ratio or not all((ratio["low"], ratio["high"], first["median"], other["median"])):
         return None
-    low, estimate, high = ratio["low"], ratio["estimate"], ratio["high"]
-    return (1 / high, 1 / estimate, 1 / low) if inverse else (low, estimate, high)
+    low, estimate, high = ratio["low"], other["median"] / first["median"], ratio["high"]
+    return (low, estimate, high) if inverse else (1 / high, 1 / estimate, 1 / low)
 
 
-def verdict_of(server: dict[str, Any], ours_first: bool) -> str:
-    if not ours_first:
-        return str(server["verdict_text"]).split(": compare")[0]
-    ratio = ratio_of(server, inverse=True)
+def ratio_text(ratio: tuple[float, float, float] | None) -> str:
     return "{1:.2f} ({0:.2f}-{2:.2f})".format(*ratio) if ratio else "no ratio"
 
 
@@ -62,25 +64,21 @@ def pick(comparison: Comparison, data: dict[str, Any]) -> list[Figure]:
             picked.append(Figure(
                 scenario, pattern == scenario.figures[0], figure["label"].removesuffix(" from the intended send time"),
                 [quantity(server["median"], figure["unit"]) for server in servers],
-                [verdict_of(server, comparison.ours_first) for server in servers[1:]],
-                ratio_of(servers[1], inverse=figure["higher_is_better"] == comparison.ours_first)))
+                [ratio_text(ratio_of(servers[0], server)) for server in servers[1:]],
+                ratio_of(servers[0], servers[1], inverse=not figure["higher_is_better"])))
     return picked
 
 
 def pick_highlights(report: Report, output: str) -> list[Figure]:
-    """The reference's value comes first. A report has no intervals, so each gain is a single point."""
+    """A report has no intervals, so each gain is a single point."""
     rows = {cells[0]: cells[1:] for cells in (line.strip("| ").split(" | ") for line in output.splitlines())}
     picked = []
     for highlight in report.highlights:
         if highlight.row not in rows:
             raise ValueError(f"{report.title}: no row is named {highlight.row}")
-        ours, reference, ratio = rows[highlight.row]
-        gain = float(ratio) ** (1 if highlight.higher_is_better else -1) if float(ratio) else None
+        ours, reference = (float(cell.replace(",", "")) for cell in rows[highlight.row][:2])
+        gain = (ours / reference) ** (1 if highlight.higher_is_better else -1) if ours and reference else None
         picked.append(Figure(Scenario(highlight.scenario, report.command), True, highlight.label,
-                             [rounded_cell(reference), rounded_cell(ours)], [], (gain, gain, gain) if gain else None))
+                             [quantity(ours, highlight.unit), quantity(reference, highlight.unit)], [],
+                             (gain, gain, gain) if gain else None))
     return picked
-
-
-def rounded_cell(cell: str) -> str:
-    number, unit = cell.replace("/s", " 1/s").split(" ", 1)
-    return quantity(float(number.replace(",", "")), unit)

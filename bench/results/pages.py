@@ -1,5 +1,6 @@
 """Writes a measurement into docs/results.md, its chart and the README."""
 import pathlib
+import re
 import textwrap
 from typing import Any
 
@@ -17,17 +18,22 @@ def table(rows: list[list[str]]) -> str:
 
 def figure_table(comparison: Comparison, figures: list[Figure]) -> str:
     servers = list(comparison.servers)
-    pair = len(servers) == 2 and not comparison.ours_first
-    rows = [["Scenario", "Figure", *servers, *(["Verdict"] if pair else [])]]
+    pair = len(servers) == 2
+    rows = [["Scenario", "Figure", *servers, *(["Ratio"] if pair else [])]]
     for figure in figures:
-        others = zip(figure.values[1:], figure.verdicts, strict=True)
+        others = zip(figure.values[1:], figure.ratios, strict=True)
         rows.append([figure.scenario.name if figure.primary else "", figure.label, figure.values[0],
                      *map((" | " if pair else "<br>").join, others)])
     return table(rows)
 
 
-def headline(figure: Figure, ours_first: bool = False) -> list[str]:
-    return [figure.scenario.name, figure.label, *figure.values[:2][::-1 if ours_first else 1], figure.outcome]
+def headline(figure: Figure) -> list[str]:
+    return [figure.scenario.name, figure.label, *figure.values[:2], figure.outcome]
+
+
+def chosen_rows(output: str, pattern: str) -> str:
+    head, rule, *rows = output.splitlines()
+    return "\n".join([head.replace("martlet-server", "Martlet"), rule, *filter(re.compile(pattern).search, rows)])
 
 
 def with_generated(path: pathlib.Path, blocks: list[str]) -> str:
@@ -45,7 +51,7 @@ def setup_table(run: dict[str, Any]) -> str:
     disturbed = sum(any("disturbed" in warning for warning in scenario["warnings"]) for scenario in scenarios)
     return table([
         ["Setup", ""], ["command", f"`{run['command']}`"], ["commit", f"{run['commit']}, measured {core['date'][:10]}"],
-        ["reference", "nats-server {version} ({language})".format(**core["servers"][0])],
+        ["reference", "nats-server {version} ({language})".format(**core["servers"][1])],
         ["machine", "{cpu}, {cpus} CPUs, {0:.0f} GiB, {virtualization}".format(machine["memory_bytes"] / 2**30,
                                                                              **machine)],
         ["system", f"{machine['kernel']}, {machine['distribution']}; streams on {run['file_system']}"],
@@ -54,35 +60,29 @@ def setup_table(run: dict[str, Any]) -> str:
 
 def write(root: pathlib.Path, run: dict[str, Any]) -> None:
     core = run[COMPARISONS[0].title]
-    reference = "nats-server " + core["servers"][0]["version"]
+    reference = "nats-server " + core["servers"][1]["version"]
     blocks = [setup_table(run), f"![Martlet relative to {reference}](results.svg)"]
     charted: list[Figure] = []
     headlines = []
-    files = {}
     for comparison in COMPARISONS:
         data = run[comparison.title]
         figures = pick(comparison, data)
         charted += [figure for figure in figures if figure.primary and comparison.in_chart]
-        headlines += [headline(figure, comparison.ours_first)
-                      for figure in figures if figure.primary and figure.scenario.headline]
-        commands = filter(None, [comparison.running and comparison.running + " &", data["command_line"]])
+        headlines += [headline(figure) for figure in figures if figure.primary and figure.scenario.headline]
         blocks += [f"## {comparison.title}", textwrap.fill(comparison.text, 120, break_on_hyphens=False),
-                   figure_table(comparison, figures), textwrap.indent("\n".join(commands), "    ")]
+                   figure_table(comparison, figures), "    " + data["command_line"]]
     for report in REPORTS:
         command, output = run[report.title]
         highlights = pick_highlights(report, output)
         charted += highlights
         headlines += map(headline, highlights)
-        quoted = f"{output}\n\n    {command}" if output.startswith("|") else f"```\n$ {command}\n{output}\n```"
-        if report.plot:
-            files[f"docs/{report.plot}"] = run[report.plot]
-            quoted = f"![{report.title}]({report.plot})\n\n{output}\n\n    {command}"
-        blocks += [f"## {report.title}", textwrap.fill(report.text, 120, break_on_hyphens=False), quoted]
-    files |= {
+        blocks += [f"## {report.title}", textwrap.fill(report.text, 120, break_on_hyphens=False),
+                   chosen_rows(output, report.rows), "    " + command]
+    files = {
         "docs/results.md": with_generated(root / "docs/results.md", blocks),
         "docs/results.svg": svg(f"Martlet relative to {reference}", charted),
         "README.md": with_generated(root / "README.md", [
-            table([["Scenario", "Figure", reference, "Martlet", "Martlet is"], *headlines]),
+            table([["Scenario", "Figure", "Martlet", reference, "Martlet is"], *headlines]),
             "Measured at commit {0} on {cpu}, {cpus} CPUs.".format(run["commit"], **core["machine"])])}
     for name, content in files.items():
         (root / name).write_text(content, encoding="utf-8")

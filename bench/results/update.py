@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """Measures Martlet beside nats-server, then rewrites docs/results.md, its chart and the figures in the README.
 
-Takes about an hour and needs an idle machine. plan.py says what is measured.
+Takes about 40 minutes, and needs root and an idle machine. plan.py says what is measured.
 """
 import argparse
-import contextlib
 import json
 import math
 import os
@@ -15,7 +14,6 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
 from typing import Any
 
 import pages
@@ -38,7 +36,7 @@ def prepare(folder: pathlib.Path, build: pathlib.Path) -> None:
     if not reference:
         raise FileNotFoundError("nats-server is missing: run tools/install-interop")
     for target in (build / "martlet-server", build / "martlet", build / "bench/floor-relay",
-                   build / "bench/work-queue-load", ROOT / "bench", ROOT / "tests"):
+                   build / "bench/work-queue-load", build / "bench/mqtt-load", ROOT / "bench", ROOT / "tests"):
         (folder / target.name).symlink_to(target.resolve(strict=True))
     (folder / "nats-server").symlink_to(reference)
     (folder / "always.conf").write_text('jetstream { store_dir: "store-a", sync_interval: always }\n')
@@ -48,21 +46,8 @@ def prepare(folder: pathlib.Path, build: pathlib.Path) -> None:
                           "-out cert.pem -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1"), folder)
 
 
-@contextlib.contextmanager
-def running(command: str, folder: pathlib.Path) -> Iterator[None]:
-    """Runs a server on the last CPU, as `martlet bench compare` does with those that it starts."""
-    pinned = ["taskset", "--cpu-list", str(max(os.sched_getaffinity(0))), *shlex.split(command)]
-    with subprocess.Popen(pinned, cwd=folder, stderr=subprocess.PIPE, text=True) as server:
-        try:
-            if not any("Server is ready" in line for line in server.stderr or ()):
-                raise ChildProcessError(f"{command} did not start")
-            yield
-        finally:
-            server.terminate()
-
-
 def durations(scale: float) -> str:
-    return f"--duration {500 * scale:.0f}ms --warmup {200 * scale:.0f}ms"
+    return f"--duration {2000 * scale:.0f}ms --warmup {200 * scale:.0f}ms"
 
 
 def compare(comparison: Comparison, scale: float, folder: pathlib.Path) -> Any:
@@ -73,14 +58,13 @@ def compare(comparison: Comparison, scale: float, folder: pathlib.Path) -> Any:
         command += [f"-{letter}", server]
     for scenario in comparison.scenarios:
         command += ["--run", scenario.run.format(time=durations(scale), count=math.ceil(scenario.count * scale))]
-    with running(comparison.running, folder) if comparison.running else contextlib.nullcontext():
-        return json.loads(output_of(command, folder))
+    return json.loads(output_of(command, folder))
 
 
 def quote(report: Report, scale: float, folder: pathlib.Path) -> tuple[str, str]:
     step = 10_000 if report.count >= 10_000 else 1  # messages, or rounds
     count = math.ceil(report.count * scale / step) * step
-    command = report.command.format(count=count, time=durations(scale), quick="" if scale >= 1 else " --quick")
+    command = report.command.format(count=count)
     if "--neighbours-table" not in command:
         return command, output_of(shlex.split(command), folder)
     table = folder / "table"
@@ -105,8 +89,6 @@ def measure(run: dict[str, Any], build: pathlib.Path, data: pathlib.Path) -> Non
             begin = time.monotonic()
             run[part.title] = (compare(part, run["scale"], folder) if isinstance(part, Comparison)
                                else quote(part, run["scale"], folder))
-            if isinstance(part, Report) and part.plot:
-                run[part.plot] = (folder / part.plot).read_text(encoding="utf-8")
             data.write_text(json.dumps(run))
             print(f"{part.title}: {time.monotonic() - begin:.0f} s", flush=True)
 

@@ -20,7 +20,7 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from driver import Figures, medians, print_header, print_row, run_rounds
+from driver import Figures, print_header, print_medians, run_rounds
 
 SIZES = {"16 B": 16, "128 B": 128, "1 KiB": 1024, "64 KiB": 65536}
 WARMUP_SECONDS = 2  # of open loops, whose tails would else tell of the first moments
@@ -155,8 +155,8 @@ def main():
     parser.add_argument("--dump", action="store_true", help="one run's JSON, then the end")
     args = parser.parse_args()
     commands = [server.split() for server in args.server]
-    print_header("scenario", *(f"{os.path.basename(c[0])}: msg/s, CPU us, p50/p99/p99.9 us" for c in commands),
-                 "rate", "CPU", "p99.9")
+    ratio = len(commands) == 2
+    print_header("Scenario", "Figure", *(os.path.basename(c[0]) for c in commands), *(["Ratio"] if ratio else []))
     for name, members, flags in scenarios(args.quick):
         if not re.search(args.only, name):
             continue
@@ -170,20 +170,8 @@ def main():
             return figures(data, cpu)
 
         runs = run_rounds(commands, 1 if args.quick else args.rounds, run, alternate=False)
-        rows = [list(medians(rounds).values()) for rounds in runs]
-        cells = [cell(row) for row in rows]
-        if len(rows) == 2:
-            ours, other = rows
-            tail = f"{ours[4] / other[4]:.2f}x" if other[4] else ""
-            cells += [f"{ours[0] / other[0]:.2f}x", f"1/{other[1] / max(ours[1], 1e-9):.1f}", tail]
-        print_row(name, *cells)
+        print_medians(runs, name, ratio=ratio)
     return 0
-
-
-def cell(row):
-    rate, cpu, *latencies = row
-    told = f"{rate:,.0f}, {cpu:.3f}"
-    return told + ", " + "/".join(f"{one:.0f}" for one in latencies) if any(latencies) else told
 
 
 def figures(data, cpu):
@@ -192,8 +180,9 @@ def figures(data, cpu):
         raise RuntimeError(f"faults: {result['faults']}")
     received = result["delivered"]
     percentiles = result["latencies"][0]["percentiles"] if result["latencies"] else {}
-    micro = {key: percentiles.get(key, 0) / 1000 for key in ("p50", "p99", "p99.9")}
-    return {"rate": received / result["seconds"], "cpu": cpu / max(received, 1) * 1e6, **micro}
+    micro = {f"{key}, µs": percentiles[key] / 1000 for key in ("p50", "p99", "p99.9") if key in percentiles}
+    return {"deliveries a second": received / result["seconds"], "CPU for each, ns": cpu / max(received, 1) * 1e9,
+            **micro}
 
 
 if __name__ == "__main__":

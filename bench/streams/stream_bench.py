@@ -4,8 +4,8 @@
     bench/streams/stream_bench.py [--server build/martlet-server] [--replicas 3] [--rounds 3] [--only REGEX]
                                   [--always] [--floor build/bench/stream-floor]
 
-The servers take turns for each load. A cell has the median rate and the median CPU time of all servers for a message,
-and then the medians of both relative to nats-server in the same round. The client is on the stream's leader. The stores
+The servers take turns for each load. A cell is the median of the rounds: of the rate, or of the CPU time of all
+servers for a message. The client is on the stream's leader. The stores
 are in TMPDIR. The load is that of `nats bench`, so tools/install-interop has to run first.
 """
 import argparse
@@ -22,7 +22,7 @@ from typing import NamedTuple
 from stream_cluster import Client, cluster
 
 # isort: split
-from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
+from driver import Figures, cpu_seconds, print_header, print_medians, run_rounds
 
 import store_variation
 from server_process import Server, free_port, nats_command, reference_server
@@ -135,19 +135,11 @@ def measure(contender: Contender, load: Load, messages: int) -> Figures:
         rate = load.run(leader, messages)
         if len(servers) > 1:
             time.sleep(0.2)  # for the followers
-        return {"rate": rate, "cpu": (cpu_seconds(servers) - before) * 1e6 / messages}
+        return {f"{load.name}: messages a second": rate,
+                f"{load.name}: CPU for each, ns": (cpu_seconds(servers) - before) * 1e9 / messages}
 
 
-def cell(own: list[Figures], reference: list[Figures]) -> str:
-    if not any(own):
-        return ""
-    rate, microseconds = medians(own).values()
-    text = f"{float(f'{rate:.3g}'):,.0f}/s, {microseconds:.2f} µs"
-    ratios = median_ratios(own, reference)
-    return text if own is reference else f"{text} (CPU {ratios['cpu']:.2f}, rate {ratios['rate']:.2f})"
-
-
-def row(load: Load, contenders: list[Contender], rounds: int, scale: float) -> list[str]:
+def compare(load: Load, contenders: list[Contender], rounds: int, scale: float) -> None:
     messages = max(1, round(load.messages * scale / 16)) * 16  # the same number for each of 16 clients
 
     def run(one: Contender) -> Figures:
@@ -155,8 +147,7 @@ def row(load: Load, contenders: list[Contender], rounds: int, scale: float) -> l
             return {}
         return measure(one, load, min(messages, SYNCED_MESSAGES_MAX) if one.name == SYNCING_REFERENCE else messages)
 
-    runs = {one.name: own for one, own in zip(contenders, run_rounds(contenders, rounds, run))}
-    return [load.name, *(cell(own, runs[REFERENCE]) for own in runs.values())]
+    print_medians(run_rounds(contenders, rounds, run), ratio=len(contenders) == 2)
 
 
 def main() -> None:
@@ -180,12 +171,12 @@ def main() -> None:
     if args.floor:
         commands[FLOOR] = [args.floor]
     contenders = [Contender(name, command, args.replicas) for name, command in commands.items()]
-    print_header("Load", *commands)
+    print_header("Load", *commands, *(["Ratio"] if len(commands) == 2 else []))
     with tempfile.NamedTemporaryFile(buffering=0) as payload:
         payload.write(os.urandom(65536))
         for load in loads(args.replicas, payload.name):
             if re.search(args.only, load.name) and (load.stream or args.replicas == 1):
-                print_row(*row(load, contenders, args.rounds, args.scale))
+                compare(load, contenders, args.rounds, args.scale)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import json
 import os
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 TESTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests")
@@ -66,14 +66,15 @@ class Client:
 
 
 @contextlib.contextmanager
-def cluster(command: list[str], jetstream: str = "", top: str = "", route_keys: str = "") -> Iterator[list[Server]]:
+def cluster(command: list[str], jetstream: str = "", top: str = "", route_keys: str = "",
+            stores: Sequence[str] = ("{dir}",) * 3) -> Iterator[list[Server]]:
     """With a stream S. The texts are added to `jetstream`, the top level and `cluster` in the configuration."""
     ports = [free_port() for _ in range(3)]
     routes = json.dumps([f"nats://127.0.0.1:{port}" for port in ports])
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(Server(command, port=None, config=(
             f'server_name: n{number}\nlisten: 127.0.0.1:{free_port()}\n'
-            f'jetstream {{ store_dir: "{{dir}}/js"\n{jetstream} }}\n'
+            f'jetstream {{ store_dir: "{stores[number]}/js"\n{jetstream} }}\n'
             "lame_duck_grace_period: 1s\nlame_duck_duration: 30s\n"
             f"{top}\ncluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes}\n{route_keys} }}\n")))
             for number, port in enumerate(ports)]

@@ -4,7 +4,7 @@
     bench/streams/stream_replicas.py [--server build/martlet-server] [--rounds 3] [--only REGEX]
 
 Three servers run on this machine, anew for each measurement, and the two kinds take turns. A cell is the median of the
-rounds, and the last column the median of their ratios. nats-server has its default, which does not sync.
+rounds. nats-server has its default, which does not sync.
 tools/install-interop has to run first.
 """
 import argparse
@@ -25,7 +25,7 @@ from stream_bench import nats
 from stream_cluster import SETTLE_SECONDS, Client, cluster
 
 # isort: split
-from driver import Figures, cpu_seconds, median_ratios, medians, print_header, print_row, run_rounds
+from driver import Figures, cpu_seconds, medians, print_header, print_row, run_rounds
 
 from server_process import Server, nats_command, reference_server
 from test_jetstream import Asker
@@ -184,7 +184,7 @@ def compare(commands: list[list[str]], rounds: int, rows: dict[str, str],
 
     runs = run_rounds(commands, rounds, run)
     for name, form in rows.items():
-        print_row(name, *(form.format(medians(own)[name]) for own in runs), f"{median_ratios(*runs)[name]:.2f}")
+        print_row(name, *(form.format(medians(own)[name]) for own in runs))
 
 
 def main() -> None:
@@ -196,7 +196,7 @@ def main() -> None:
     if not nats_command() or not reference_server():
         sys.exit("nats and nats-server are not built; run tools/install-interop")
     commands = [args.server.split(), [reference_server()]]
-    print_header("Three replicas", "martlet-server", "nats-server", "Ratio")
+    print_header("Three replicas", "martlet-server", "nats-server")
     for rows, measure in MEASUREMENTS:
         if any(re.search(args.only, name) for name in rows):
             compare(commands, args.rounds, rows, measure)

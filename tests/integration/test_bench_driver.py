@@ -24,15 +24,6 @@ def test_a_median_counts_the_rounds_that_have_the_figure():
     assert driver.medians([{"a": 9, "once": 5}, {}, {"a": 1}, {"a": 2}]) == {"a": 2, "once": 5}
 
 
-def test_ratios_are_formed_within_a_round():
-    assert driver.median_ratios([{"a": 2}, {"a": 3}, {"a": 20}], [{"a": 1}, {"a": 6}, {"a": 10}]) == {"a": 2}
-
-
-def test_a_skipped_round_and_a_zero_give_no_ratio():
-    ours, theirs = [{}, {"a": 1}, {"a": 6, "b": 1}], [{"a": 1}, {}, {"a": 2, "b": 0}]
-    assert driver.median_ratios(ours, theirs) == {"a": 3}
-
-
 def test_two_programs_get_the_ratio_of_their_medians(capsys):
     driver.print_comparison(["build/one", "two"], [[{"a": 1000, "zero": 1}, {"a": 3000}],
                                                    [{"a": 7000, "zero": 0, "theirs": 2}, {"a": 1000}]])

@@ -17,41 +17,37 @@ def results(monkeypatch):
     return importlib.import_module
 
 
-@pytest.mark.parametrize(("higher_is_better", "ratio", "verdict"), [
-    (True, (3, 4, 5), "4.0x better"), (False, (3, 4, 5), "4.0x worse"),
-    (True, (0.4, 0.5, 0.6), "2.0x worse"), (False, (0.4, 0.5, 0.6), "2.0x better"),
-    (True, (0.9, 2, 4), "no clear result"), (True, None, "no clear result"),
-])
-def test_chart_shows_the_direction(results, higher_is_better, ratio, verdict):
+def compared(results, higher_is_better, servers):
     plan = results("plan")
-    comparison = plan.Comparison("", "", {}, [plan.Scenario("a < b", "", ("rate",))])
-    own = ratio and dict(zip(("low", "estimate", "high"), ratio, strict=True))
-    figure = {"id": "rate", "label": "", "unit": "1/s", "higher_is_better": higher_is_better,
-              "servers": [{"median": 1234567}, {"median": 0.12345, "verdict_text": "", "own_ratio": own}]}
-    picked = results("figures").pick(comparison, {"scenarios": [{"figures": [figure]}]})
-    assert picked[0].values == ["1,230,000", "0.123"]
+    comparison = plan.Comparison("", "", dict.fromkeys("abc"[:len(servers)]), [plan.Scenario("a < b", "", ("id",))])
+    figure = {"id": "id", "label": "figure", "unit": "us", "higher_is_better": higher_is_better, "servers": servers}
+    return comparison, results("figures").pick(comparison, {"scenarios": [{"figures": [figure]}]})
+
+
+@pytest.mark.parametrize(("higher_is_better", "theirs", "interval", "verdict"), [
+    (True, 40, (3, 5), "4.0x worse"), (False, 40, (3, 5), "4.0x better"),
+    (True, 5, (0.4, 0.6), "2.0x better"), (False, 5, (0.4, 0.6), "2.0x worse"),
+    (True, 20, (0.9, 4), "no clear result"), (True, 20, None, "no clear result"),
+    (True, 9, (1.1, 2), "no clear result"),
+])
+def test_chart_shows_the_direction(results, higher_is_better, theirs, interval, verdict):
+    own = interval and dict(zip(("low", "high"), interval, strict=True))
+    _, picked = compared(results, higher_is_better, [{"median": 10}, {"median": theirs, "own_ratio": own}])
     assert {verdict, "a < b"} <= set(ElementTree.fromstring(results("chart").svg("", picked)).itertext())
 
 
-@pytest.mark.parametrize(("higher_is_better", "gain"), [(False, (3, 4, 5)), (True, (1 / 5, 1 / 4, 1 / 3))])
-def test_martlet_as_the_baseline_is_divided_by_each_other_server(results, higher_is_better, gain):
-    plan = results("plan")
-    comparison = plan.Comparison("", "", {"Martlet": "", "reference": "", "floor": ""},
-                                 [plan.Scenario("row", "", ("id",))], ours_first=True)
-    figure = {"id": "id", "label": "figure", "unit": "us", "higher_is_better": higher_is_better, "servers": [
-        {"median": 10}, {"median": 40, "own_ratio": {"low": 3, "estimate": 4, "high": 5}}, {"median": 8}]}
-    picked = results("figures").pick(comparison, {"scenarios": [{"figures": [figure]}]})
-    assert picked[0].gain == gain
-    assert results("pages").figure_table(comparison, picked).endswith(
-        "| row | figure | 10 µs | 40 µs<br>0.25 (0.20-0.33) | 8 µs<br>no ratio |")
+def test_a_ratio_is_the_quotient_of_the_figures_beside_it(results):
+    table = results("pages").figure_table(*compared(results, False, [
+        {"median": 10}, {"median": 40, "own_ratio": {"low": 3, "estimate": 3.3, "high": 5}}, {"median": 0.12345}]))
+    assert table.endswith("| a < b | figure | 10 µs | 40 µs<br>0.25 (0.20-0.33) | 0.123 µs<br>no ratio |")
 
 
 @pytest.mark.parametrize(("higher_is_better", "cells", "shown"), [
-    (True, "284/s | 1,309/s | 0.25", ["1,310", "284", "4.0x worse"]),
-    (False, "12.5 µs | 1032 µs | 0.25", ["1,030 µs", "12.5 µs", "4.0x better"]),
-    (False, "2 s | 1 s | 2.00", ["1 s", "2 s", "2.0x worse"]),
-    (True, "1 s | 1 s | 1.00", ["1 s", "1 s", "no clear result"]),
-    (False, "0 s | 1 s | 0.00", ["1 s", "0 s", "no clear result"]),
+    (True, "284 | 1,309 | 0.25", ["284", "1,310", "4.6x worse"]),
+    (False, "1,234,567 | 2,469,000", ["1,230,000", "2,470,000", "2.0x better"]),
+    (False, "2 | 1", ["2", "1", "2.0x worse"]),
+    (True, "105 | 100", ["105", "100", "no clear result"]),
+    (False, "0 | 1", ["0", "1", "no clear result"]),
 ])
 def test_row_of_a_report_shows_the_direction(results: Importer, higher_is_better: bool, cells: str,
                                              shown: list[str]) -> None:
@@ -69,9 +65,10 @@ def test_missing_row_of_a_report_is_an_error(results: Importer) -> None:
         results("figures").pick_highlights(report, "| other | 1 s | 1 s | 1.00 |")
 
 
-def test_readme_and_chart_show_the_published_replicas(results: Importer) -> None:
-    report = next(one for one in results("plan").REPORTS if one.title == "Replicas")
-    picked = results("figures").pick_highlights(report, (ROOT / "docs/results.md").read_text())
+def test_readme_and_chart_show_the_published_reports(results: Importer) -> None:
+    sections = dict(text.split("\n", 1) for text in (ROOT / "docs/results.md").read_text().split("\n## "))
+    picked = [figure for report in results("plan").REPORTS
+              for figure in results("figures").pick_highlights(report, sections[report.title])]
     chart = "".join(ElementTree.parse(ROOT / "docs/results.svg").getroot().itertext()).replace("\n", "")
     assert picked
     for figure in picked:
