@@ -6,24 +6,19 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 # Debian's names of what a build needs. The tests' and benchmarks' libraries are here too: one build
 # folder serves `tools/run` and `tools/test`.
-# shellcheck disable=SC2034  # used by the scripts that source this file
-BUILD_PACKAGES=(ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
-  libabsl-dev libbenchmark-dev libboost-context-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev libisal-dev
-  libcurl4-openssl-dev libmimalloc-dev libmnl-dev libsnappy-dev libsodium-dev libssl-dev liburing-dev rapidjson-dev zlib1g-dev)
+LIBRARY_PACKAGES=(libabsl-dev libbenchmark-dev libboost-context-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev
+  libisal-dev libcurl4-openssl-dev libmimalloc-dev libmnl-dev libsnappy-dev libsodium-dev libssl-dev liburing-dev
+  rapidjson-dev zlib1g-dev)
+BUILD_PACKAGES=(ca-certificates ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
+  "${LIBRARY_PACKAGES[@]}")
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
 BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail/fcontext.hpp CLI11 crypt.h libisal
   'libcurl >= 7.75' libmnl libsodium 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
-# Debian's names of the Rust tools. In Debian 12 only those that build its browsers are new enough.
-# shellcheck disable=SC2034  # used by the scripts that source this file
-if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
-  CARGO_PACKAGE=cargo-web RUSTFMT_PACKAGE=rustfmt-web CLIPPY_PACKAGE=rust-web-clippy
-else
-  CARGO_PACKAGE=cargo RUSTFMT_PACKAGE=rustfmt CLIPPY_PACKAGE=rust-clippy
-fi
-RUST_MANIFEST=$ROOT/src/raft/rust/Cargo.toml
+# shellcheck source=tools/rust.sh
+. "$ROOT/tools/rust.sh"
 
 # python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's
 # alone, and that may not be the first on PATH.
@@ -102,33 +97,6 @@ need_commands() {
 Please install them."
 }
 
-has_cargo() {
-  local minor
-  minor=$(cargo --version 2>/dev/null | cut -d. -f2)
-  [ "${minor:-0}" -ge 85 ]
-}
-
-# find_rust: whether replication can be built. Installs Debian's tools where there are none, and downloads the
-# crates. An older cargo is left alone, because Debian's newer one would remove it.
-find_rust() {
-  local absent=()
-  command -v cargo >/dev/null || absent+=("$CARGO_PACKAGE")
-  command -v protoc >/dev/null || absent+=(protobuf-compiler)
-  if [ ${#absent[@]} -gt 0 ] && has_apt; then (need_packages "${absent[@]}") || return 1; fi
-  has_cargo && [[ $(protoc --version 2>/dev/null) == "libprotoc 3."* ]] &&
-    cargo fetch --quiet --locked --manifest-path "$RUST_MANIFEST"
-}
-
-RUST_NEEDS="cargo 1.85 or later (Debian: $CARGO_PACKAGE), protoc 3 (protobuf-compiler), and access to crates.io"
-need_rust() { find_rust || die "Replication needs $RUST_NEEDS."; }
-
-# need_cargo_command COMMAND PACKAGE: a cargo from rustup has its own, which Debian's package would not match.
-need_cargo_command() {
-  need_rust
-  cargo "$1" --version &>/dev/null || [ "$(command -v cargo)" != /usr/bin/cargo ] || need_packages "$2"
-  cargo "$1" --version >/dev/null || die "cargo $1 is missing. Please install it."
-}
-
 # missing_libraries NAME...: prints those that are not installed, one on each line.
 missing_libraries() {
   local name
@@ -185,23 +153,23 @@ show_progress() {
   done
 }
 
-# Further ninja targets may be given.
 build_release_server() {
   need_packages "${BUILD_PACKAGES[@]}"
   if [ ! -x "$ROOT/build/martlet-server" ]; then
     say "Building the server. The first build compiles everything; later ones only what has changed."
   fi
   local options=()
+  choose_cargo || true # Meson looks for it again whenever one of its files has changed
   if [ ! -f "$ROOT/build/build.ninja" ] && ! find_rust; then
-    say "Building without replicated streams. They need $RUST_NEEDS.
-To add them later: meson configure build -Dreplication=enabled"
+    say "Building without replicated streams. They need $(rust_needs)
+To add them later, delete the folder build and run this again."
     options+=(-Dreplication=disabled)
   fi
   if has_apt; then configure_release build "${options[@]}"; else configure_without_apt "${options[@]}"; fi
   local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
   if [ -t 1 ]; then
-    ninja -C "$ROOT/build" martlet-server "$@" >&2
+    ninja -C "$ROOT/build" martlet-server >&2
   else
-    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server "$@" 2>&1 | show_progress
+    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server 2>&1 | show_progress
   fi
 }

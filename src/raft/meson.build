@@ -14,9 +14,13 @@ endif
 if has_replication
   # No option of Meson reaches this library, so all build folders of a tree share cargo's.
   cargo_folder = get_option('cargo_target_dir')
+  cross = []
+  if meson.is_cross_build()
+    cross = [host_machine.cpu_family() + '-unknown-linux-gnu', meson.get_external_property('rust_sysroot', '')]
+  endif
   raft_core = custom_target('raft_core',
     output: 'libmartlet_raft.a',
-    command: [files('rust/build.sh'), cargo, protoc, meson.project_source_root() / cargo_folder, '@OUTPUT@'],
+    command: [files('rust/build.sh'), cargo, protoc, meson.project_source_root() / cargo_folder, '@OUTPUT@', cross],
     depend_files: ['rust/Cargo.lock', 'rust/Cargo.toml', 'rust/src/lib.rs', 'rust/src/log_view.rs',
                    'rust/src/plain.rs'])
   # Most of the archive is never called.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Prints the man page or a shell completion of `martlet`, made from the help of all its commands.
 
-  companion_pages.py PROGRAM martlet.1|martlet.bash|_martlet|martlet.fish
+  companion_pages.py [EMULATOR...] PROGRAM martlet.1|martlet.bash|_martlet|martlet.fish
 """
 import dataclasses
 import os
@@ -62,8 +62,8 @@ def parse_entries(section: str) -> list[Entry]:
     return entries
 
 
-def read_command(program: str, path: list[str], aliases: list[str]) -> Command:
-    summary, rest = output(program, *path[1:], "--help").split("Usage: ", 1)
+def read_command(program: list[str], path: list[str], aliases: list[str]) -> Command:
+    summary, rest = output(*program, *path[1:], "--help").split("Usage: ", 1)
     usage, body = rest.split("\n", 1)
     if not usage.startswith(" ".join(path)):
         sys.exit(f"cannot read the help of {' '.join(path)}")
@@ -181,11 +181,11 @@ def fish(top: Command) -> Iterator[str]:
 
 def main() -> None:
     completions = {"martlet.bash": bash, "_martlet": zsh, "martlet.fish": fish}
-    if len(sys.argv) != 3 or sys.argv[2] not in ("martlet.1", *completions):
+    if len(sys.argv) < 3 or sys.argv[-1] not in ("martlet.1", *completions):
         sys.exit(__doc__)
-    program, page = os.path.abspath(sys.argv[1]), sys.argv[2]
+    program, page = [*sys.argv[1:-2], os.path.abspath(sys.argv[-2])], sys.argv[-1]
     top = read_command(program, ["martlet"], [])
-    lines = completions[page](top) if page in completions else manual(top, output(program, "--version").strip())
+    lines = completions[page](top) if page in completions else manual(top, output(*program, "--version").strip())
     print("\n".join(lines))
 
 

@@ -13,7 +13,8 @@ endif
 
 generators = {'martlet-server': [generate]}
 if get_option('companion')
-  generators += {'martlet': [find_program('companion_pages.py'), martlet_cli]}
+  emulator = meson.is_cross_build() ? find_program('exe_wrapper') : []
+  generators += {'martlet': [find_program('companion_pages.py'), emulator, martlet_cli]}
 endif
 
 generated_pages = []

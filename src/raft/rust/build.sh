@@ -1,5 +1,9 @@
 #!/bin/sh
-# Builds the Rust library for Meson:  build.sh CARGO PROTOC TARGET_FOLDER OUTPUT
+# Builds the Rust library for Meson:  build.sh CARGO PROTOC TARGET_FOLDER OUTPUT [TRIPLE [SYSROOT]]
 set -eu
-PROTOC=$2 "$1" build --quiet --release --locked --manifest-path "$(dirname "$0")/Cargo.toml" --target-dir "$3"
-cp "$3/release/libmartlet_raft.a" "$4"
+# PATH may have an older rustc than the one that belongs to this cargo.
+if [ -x "${1%/*}/rustc" ]; then export RUSTC="${RUSTC:-${1%/*}/rustc}"; fi
+if [ -n "${6:-}" ]; then export CARGO_ENCODED_RUSTFLAGS="--sysroot=$6"; fi
+PROTOC=$2 "$1" build --quiet --release --locked --manifest-path "$(dirname "$0")/Cargo.toml" --target-dir "$3" \
+  ${5:+--target "$5"}
+cp "$3/${5:-}/release/libmartlet_raft.a" "$4"

@@ -33,17 +33,17 @@ exec setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog "$@" >/dev/
 def run(*command, check=True, **options):
     """Returns the finished process, with both outputs in `stdout`."""
     done = subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False, **options)
+                          stderr=subprocess.STDOUT, text=True, errors="replace", check=False, **options)
     assert not check or done.returncode == 0, f"{command}: {done.returncode}\n{done.stdout[-3000:]}"
     return done
 
 
-def bootstrap(folder):
-    """Installs this machine's release, from the mirror that its apt uses."""
+def bootstrap(folder, other_release=None):
+    """Installs this machine's release or another, from the mirror that its apt uses."""
     release = platform.freedesktop_os_release()["VERSION_CODENAME"]
     mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)", f"Codename: {release}", "Origin: Debian")
     assert mirrors.stdout, "apt knows no Debian mirror: run apt-get update"
-    run("debootstrap", "--variant=minbase", release, folder, mirrors.stdout.split()[0])
+    run("debootstrap", "--variant=minbase", other_release or release, folder, mirrors.stdout.split()[0])
 
 
 @contextlib.contextmanager
@@ -86,6 +86,11 @@ class DebianRoot:
                                                              "Acquire::Check-Date").stdout)
         self.path("/etc/dpkg/dpkg.cfg.d/test").write_text("force-unsafe-io\n")
 
+    def trust_as_the_host_does(self):
+        """For mirrors whose certificates come from a local authority."""
+        local = "/usr/local/share/ca-certificates"
+        shutil.copytree(local, self.path(local), dirs_exist_ok=True)
+
     def path(self, inside):
         return self.folder / inside.lstrip("/")
 
@@ -111,8 +116,8 @@ class DebianRoot:
         return ["nsenter", f"--target={self.init}", "--mount", "--pid", "--ipc", "--uts", f"--setuid={user}",
                 f"--setgid={user}"]
 
-    def run(self, *command, user=0, check=True):
-        return run(*self._enter(user), *command, check=check, env=ENVIRONMENT, timeout=600)
+    def run(self, *command, user=0, check=True, seconds=600):
+        return run(*self._enter(user), *command, check=check, env=ENVIRONMENT, timeout=seconds)
 
     def start(self, *command, user=0):
         self.started.append(subprocess.Popen([*self._enter(user), *command], env=ENVIRONMENT, stdin=subprocess.DEVNULL))

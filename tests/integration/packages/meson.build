@@ -6,9 +6,7 @@ if sanitizer == 'none'
   test('package-sources', python3,
     args: pytest + [files('test_package_sources.py')] + (get_option('companion') ? ['--martlet', martlet_cli] : []),
     suite: 'integration')
-  test('long-vector-paths', python3, args: pytest + [files('test_vector_paths.py')], suite: 'long')
-  # The test builds it itself; this is for clang-tidy.
-  executable('vector_paths', 'vector_paths.cpp', include_directories: src_inc, build_by_default: false)
+  test('finding-cargo', python3, args: pytest + [files('test_finding_cargo.py')], suite: 'integration')
   test('long-installations', python3,
     args: pytest + [files('test_installations.py')],
     suite: 'long', is_parallel: false, timeout: 3600)

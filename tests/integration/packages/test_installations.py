@@ -16,6 +16,8 @@ import server_process
 from debian_root import ADDRESS, NOBODY, DebianRoot, bootstrap, private_network, run
 from harness import wait_for
 from smoke_checks import check_pub_sub, check_stream, connect, fill_stream
+from tarball_symbols import check_needs_only_an_old_glibc
+from tls_pki import Cert, authority, bundle, pair
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CONFIG = "/etc/martlet/martlet.conf"
@@ -107,10 +109,22 @@ def test_tarball(root, built):
     shutil.copy(built("*.tar.gz"), root.path("/srv/martlet.tar.gz"))
     root.run("sh", "-ec", "cd /tmp; tar xf /srv/martlet.tar.gz; mv martlet-* 'any place';"
              "ln -s 'any place/bin/martlet-server' nats-server", user=NOBODY)
+    check_needs_only_an_old_glibc(root.path("/tmp/any place"), "ELF64")
+    run("rm", *root.path("/usr/lib").glob("*/libstdc++*"))
     check_serves(root, "/tmp/nats-server", "/tmp/any place/bin/martlet")
     root.path("/srv/s3.conf").write_text('jetstream { offload { url: "s3://b", endpoint: "http://127.0.0.1:1" } }')
     tried = root.run("/tmp/any place/bin/martlet", "doctor", "-c", "/srv/s3.conf", "--only", "offload", check=False)
     assert "cannot read credentials" in tried.stdout  # which comes after libcurl is loaded
+
+
+def test_tarball_finds_the_authorities_of_other_distributions(root, built, server):
+    run("tar", "xf", built("*.tar.gz"), "-C", root.path("/opt"), "--strip-components=1")
+    issuer = authority()
+    secure = server(config=f"tls {{ {pair(Cert(issuer))} }}")
+    rtt = ["/opt/bin/martlet", "-s", f"tls://127.0.0.1:{secure.port}", "rtt"]
+    assert "certificate" in root.run(*rtt, check=False).stdout
+    run("install", "-D", bundle(issuer), root.path("/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem"))
+    root.run(*rtt)
 
 
 def test_meson_install_outlives_its_clone(root, built, tmp_path):
