@@ -22,7 +22,8 @@ precompiled_done = custom_target('precompiled_done', input: precompiled_lib, out
   command: [precompiled_finish, folder / 'common.h', files('header/common.h')])
 
 if cxx.get_id() == 'clang'
-  use = ['-include-pch', folder / 'common.h.pch']
+  # It refuses a header of another level of optimization, and a release build has three.
+  use = cold_options == [] ? ['-include-pch', folder / 'common.h.pch'] : []
 else
   # GCC takes the first folder that has common.h or its precompiled form.
   use = ['-I' + folder, '-I' + meson.current_source_dir() / 'header', '-include', 'common.h']
