@@ -18,6 +18,10 @@ elif get_option('unity') != 'on'
 endif
 if cxx.get_id() == 'gcc'
   warnings += '-Wno-restrict'  # the same for overlaps (GCC bug 105651)
+  if cxx.version().version_compare('>=13')
+    # False reports about the containers of libstdc++ and Abseil, after inlining.
+    warnings += ['-Wno-maybe-uninitialized', '-Wno-stringop-overread']
+  endif
 else
   # -Wconversion as GCC means it; and std::stable_sort of libstdc++ 12 calls what that library deprecates.
   warnings += ['-Wno-sign-conversion', '-Wno-deprecated-declarations']

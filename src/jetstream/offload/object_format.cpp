@@ -10,6 +10,7 @@
 #include <absl/strings/str_cat.h>
 #include <openssl/rand.h>
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/varint.h"
 #include "s2/reader.h"
@@ -22,7 +23,12 @@ namespace {
 std::unique_ptr<store::Cipher> CipherOfObjects(const std::string& hex) {
   store::CipherKey key;
   if (hex.size() != 2 * key.size()) return nullptr;
-  std::ranges::copy(absl::HexStringToBytes(hex), key.begin());
+  for (size_t i = 0; i < key.size(); ++i) {
+    const int high = base::HexDigit(hex[2 * i]);
+    const int low = base::HexDigit(hex[2 * i + 1]);
+    if (high < 0 || low < 0) return nullptr;
+    key[i] = static_cast<store::CipherKey::value_type>(16 * high + low);
+  }
   return store::Cipher::Create(key, store::Algorithm::kAes256Gcm);
 }
 
