@@ -11,8 +11,9 @@ SYSROOT = ROOT / "build-sysroot"
 # A common processor of servers. The default one has features that take long to emulate.
 CPU = "neoverse-n1"
 EMULATOR = ["qemu-aarch64", "-cpu", CPU, "-L", str(SYSROOT / "root")]
-# qemu-user has no io_uring, seccomp or exec, so these run on the emulated machine.
-NEED_A_KERNEL = [BUILD / "tests/unit" / name for name in ("base/base_test", "io/io_test")]
+# qemu-user has no io_uring, seccomp, exec or MADV_REMOVE, so these cases run on the emulated machine.
+NEED_A_KERNEL = {BUILD / "tests/unit" / name: cases for name, cases in {
+    "base/base_test": "*", "io/io_test": "*", "store/store_test": "MovedLog.*"}.items()}
 
 
 def with_tools(*command):

@@ -1,4 +1,5 @@
 """The unit tests and the transcripts on arm64, under qemu-user."""
+import collections
 import concurrent.futures
 import os
 import pathlib
@@ -10,7 +11,8 @@ from debian_root import run
 
 pytestmark = pytest.mark.usefixtures("debian_host")
 
-SEEDS = 4  # of each simulation, because emulation is some fifteen times slower
+# Of each simulation, because emulation is some twenty times slower. One of cluster_test judges a share of its seeds.
+SEEDS = collections.defaultdict(lambda: 4, cluster_test=40)
 
 
 def check_all(commands):
@@ -27,9 +29,10 @@ def check_all(commands):
 
 def test_unit_tests():
     programs = [pathlib.Path(test["cmd"][0]) for test in declared_tests("unit")]
-    programs = [path for path in programs if path.is_relative_to(BUILD) and path not in NEED_A_KERNEL]
+    programs = [path for path in programs if path.is_relative_to(BUILD) and NEED_A_KERNEL.get(path) != "*"]
     build(*programs)
-    check_all({path.name: ["env", f"MARTLET_SEEDS={SEEDS}", *EMULATOR, path] for path in programs})
+    check_all({path.name: ["env", f"MARTLET_SEEDS={SEEDS[path.name]}", *EMULATOR, path,
+                           "--gtest_filter=-" + NEED_A_KERNEL.get(path, "")] for path in programs})
 
 
 def test_transcripts(arm64_server):

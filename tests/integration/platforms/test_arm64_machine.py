@@ -1,4 +1,5 @@
 """The demo and some unit tests on an emulated arm64 machine with Debian's kernel, and so with io_uring."""
+import re
 import shutil
 
 import pytest
@@ -55,6 +56,7 @@ def test_demo_on_io_uring(machine):
     assert "have all 100 messages, none twice" in output and "3 of 3 members upgraded" in output
 
 
-@pytest.mark.parametrize("program", [path.name for path in NEED_A_KERNEL])
-def test_unit_tests_that_need_a_kernel(machine, program):
-    assert "[  PASSED  ]" in machine(f"/usr/bin/{program} --gtest_brief=1 --gtest_color=no")
+def test_unit_tests_that_need_a_kernel(machine):
+    commands = [f"/usr/bin/{path.name} --gtest_brief=1 --gtest_color=no --gtest_filter='{cases}'"
+                for path, cases in NEED_A_KERNEL.items()]
+    assert len(re.findall(r"PASSED  ] [1-9]", machine(" && ".join(commands)))) == len(commands)

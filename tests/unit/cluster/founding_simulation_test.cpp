@@ -54,7 +54,7 @@ class FoundingWorld {
   void RunWithFaults(int steps) {
     for (; steps > 0 && !AreAllMembers(); --steps) {
       if (OneIn(crashes_one_in_)) Crash(Any());
-      if (OneIn(cuts_one_in_)) Disconnect(Any(), Any());
+      if (OneIn(cuts_one_in_)) DisconnectAny();
       // The others are most tempted to found again while nobody can tell them of the first time.
       if (const size_t i = Any(); OneIn(3) && !(hides_members_ && servers_[i].disk.cluster != 0))
         Start(i);
@@ -118,7 +118,7 @@ class FoundingWorld {
     writes_fail_ = changes_stores;
     for (; steps > 0; --steps) {
       if (OneIn(crashes_one_in_)) Crash(Any());
-      if (OneIn(cuts_one_in_)) Disconnect(Any(), Any());
+      if (OneIn(cuts_one_in_)) DisconnectAny();
       if (const size_t i = Any(); OneIn(2) && !servers_[i].process) {
         servers_[i].moved |= changes_stores && OneIn(4);
         servers_[i].is_earlier = changes_stores && OneIn(6);
@@ -238,6 +238,11 @@ class FoundingWorld {
   }
 
   bool OneIn(uint32_t count) { return random_.Below(count) == 0; }
+  // The order in which arguments are evaluated differs between compilers and architectures.
+  void DisconnectAny() {
+    const size_t second = Any();
+    Disconnect(Any(), second);
+  }
   size_t Any() { return random_.Below(static_cast<uint32_t>(servers_.size())); }
   size_t size() const { return servers_.size(); }
   size_t refusals() const { return refusals_; }
