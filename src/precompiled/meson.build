@@ -27,9 +27,9 @@ if cxx.get_id() == 'clang'
 else
   # GCC takes the first folder that has common.h or its precompiled form.
   use = ['-I' + folder, '-I' + meson.current_source_dir() / 'header', '-include', 'common.h']
-  if cold_options != []
-    # From GCC 13 on, -O2 and -O3 imply this, and a file without it cannot use the header.
-    use += cxx.get_supported_arguments('-munroll-only-small-loops')
+  if cold_options != [] and cxx.has_argument('-munroll-only-small-loops')
+    # From GCC 13 on, -O2 and -O3 imply these, and a file without them cannot use the header.
+    use += ['-munroll-only-small-loops', '-mvzeroupper']
   endif
 endif
 # Programs can use it if they are position independent, as the libraries are.

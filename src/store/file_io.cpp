@@ -15,7 +15,11 @@ int64_t FileIo::Read(int fd, uint64_t offset, std::span<char> into) {
 int64_t FileIo::Write(int fd, uint64_t offset, std::string_view bytes, bool durable) {
   if (!durable) return ::pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(offset));
   const iovec piece = {const_cast<char*>(bytes.data()), bytes.size()};
-  return ::pwritev2(fd, &piece, 1, static_cast<off_t>(offset), RWF_DSYNC);
+  ssize_t written = ::pwritev2(fd, &piece, 1, static_cast<off_t>(offset), RWF_DSYNC);
+  if (written >= 0 || errno != EOPNOTSUPP) return written;
+  // qemu-user, which runs containers of another architecture, has no flags for writes.
+  written = ::pwrite(fd, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+  return written > 0 && ::fdatasync(fd) != 0 ? -1 : written;
 }
 
 int64_t FileIo::SyncData(int fd) { return ::fdatasync(fd); }

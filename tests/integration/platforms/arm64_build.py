@@ -13,7 +13,7 @@ CPU = "neoverse-n1"
 EMULATOR = ["qemu-aarch64", "-cpu", CPU, "-L", str(SYSROOT / "root")]
 # qemu-user has no io_uring, seccomp, exec, subreapers or MADV_REMOVE, so these cases run on the emulated machine.
 NEED_A_KERNEL = {BUILD / "tests/unit" / name: cases for name, cases in {
-    "base/base_test": "*", "io/io_test": "*", "store/store_test": "MovedLog.*",
+    "base/base_test": "*", "io/io_test": "*", "store/store_test": "FileIo.*:MovedLog.*",
     "companion/compare/compare_test": "ServerProcess.TakesWhatItStartedAlong"}.items()}
 
 

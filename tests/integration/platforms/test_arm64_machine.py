@@ -10,7 +10,7 @@ from debian_root import run
 INIT = """#!/bin/busybox sh
 export PATH=/usr/bin:/busybox PYTHONUNBUFFERED=1
 busybox mkdir -p /busybox /dev /proc /sys /tmp
-busybox --install -s /busybox
+/bin/busybox --install -s /busybox
 mount -t devtmpfs dev /dev; mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t tmpfs tmp /tmp
 ip link set lo up
 uname -rm

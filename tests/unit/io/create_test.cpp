@@ -1,30 +1,15 @@
 // Choosing a backend, also where the kernel refuses.
 #include <cstddef>
 #include <cstdio>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "forbid_call.h"
 #include "io/uring_loop.h"
 #include "loop_fixture.h"
 
 namespace martlet::io {
 namespace {
-
-/// From here on io_uring_setup fails with `error` in this process.
-bool ForbidUring(unsigned error) {
-  sock_filter filter[] = {
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_io_uring_setup, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-  };
-  const sock_fprog program = {.len = std::size(filter), .filter = filter};
-  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-         prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
-}
 
 constexpr int kCannotForbid = 77;
 
@@ -32,7 +17,7 @@ constexpr int kCannotForbid = 77;
 testing::AssertionResult HoldsWhereRefused(int error, bool (*check)()) {
   const pid_t child = fork();
   if (child == 0) {
-    if (!ForbidUring(static_cast<unsigned>(error))) _exit(kCannotForbid);
+    if (!ForbidCall(SYS_io_uring_setup, static_cast<unsigned>(error))) _exit(kCannotForbid);
     _exit(check() ? 0 : 1);
   }
   int status = 0;
