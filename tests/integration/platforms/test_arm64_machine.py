@@ -12,7 +12,7 @@ export PATH=/usr/bin:/busybox PYTHONUNBUFFERED=1
 busybox mkdir -p /busybox /dev /proc /sys /tmp
 /bin/busybox --install -s /busybox
 mount -t devtmpfs dev /dev; mount -t proc proc /proc; mount -t sysfs sys /sys; mount -t tmpfs tmp /tmp
-ip link set lo up
+ip link set lo up; echo 127.0.0.1 localhost >/etc/hosts
 uname -rm
 {command}
 echo "status $?"
