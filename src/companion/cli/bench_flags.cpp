@@ -120,7 +120,8 @@ void PlanFlags::AddTo(CLI::App& app) {
 }
 
 void PlanFlags::AddSubjectTo(CLI::App& app) {
-  app.add_option("subject", subject_, "Subject to publish to (bench)");
+  // From CLI11 2.4 on, it must not have the name of an option.
+  app.add_option("SUBJECT", subject_, "Subject to publish to (bench)");
 }
 
 absl::Status PlanFlags::ApplyCounts(Plan& plan) const {
