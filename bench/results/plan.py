@@ -74,7 +74,7 @@ COMPARISONS = [
         Scenario("Production mix over TLS", "mix {time}", MIX, headline=True),
     ], flags="--tlsca cert.pem"),
     Comparison("Many shards", "Martlet alone. Server and load share two CPUs, so this shows what further shards cost, "
-               "and not what they gain. [`martlet bench scale`](benchmarks.md#how-to-measure-on-more-cores) measures "
+               "and not what they gain. `martlet bench scale` measures "
                "a larger machine.", {f"shards: {n}": f"martlet-server -c mix.conf --shards {n}" for n in (1, 2, 8)}, [
         Scenario("Production mix", "mix {time}", MIX),
     ], in_chart=False, flags="--server-cpus 0-1 --load-cpus 0-1"),
@@ -128,7 +128,7 @@ REPORTS = [
         Highlight("start after a stop, CPU ms", "20 million messages", "CPU to start after a stop", False, "ms"),
         Highlight("replay, messages a second", "20 million messages", "replayed per second", True),
     )),
-    Report("Offloaded streams", "Martlet alone, with messages of 1 KiB. The [bucket](offload.md) is MinIO, 30 ms away "
+    Report("Offloaded streams", "Martlet alone, with messages of 1 KiB. The bucket is MinIO, 30 ms away "
            "and without TLS, on the same CPUs. Local files are in the page cache.",
            f"{PYTHON} bench/streams/stream_offload.py speed --server martlet-server --bucket /dev/shm "
            "--rounds {count}"),

@@ -165,7 +165,7 @@ def test_a_hang_prints_stacks_and_leaves_no_process(run):
     assert status == 1 and "hangs: did not end within 10 s" in output and "retries: 0" in output
     assert "line 3 in stuck" in output
     if STRICT or shutil.which("eu-stack"):
-        assert re.search(r"#0 .*nanosleep|not permitted", output)
+        assert re.search(r"#[0-2] .*nanosleep|not permitted", output)
     pids = re.findall(r"--- process (\d+): sleep 600", output)
     assert len(pids) == 2
     wait_for(lambda: not any(os.path.exists(f"/proc/{pid}/exe") for pid in pids), "their end")

@@ -12,7 +12,7 @@ LEFT_OUT = re.compile(
     r'Get non local|  ip=|Version: |\(attempt ([2-9]|\d\d)\)|Trapped "(interrupt|terminated)"|'
     r"Initiating Shutdown|Server Exiting")
 SAME = (
-    (r"(127\.0\.0\.1|0\.0\.0\.0|localhost):(\d+|\{PORT\})", "HOST:PORT"),
+    (r"(127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1]):(\d+|\{PORT\})", "HOST:PORT"),
     (r"\b(rid|cid):\d+", r"\1:N"),
     (r"\bN[A-Z2-7]{55}\b|\{ID_\w\}", "ID"),
     (r"\b[A-Za-z0-9]{22}\b", "NAME"),

@@ -24,6 +24,7 @@ mount -t sysfs -o ro sysfs sys; mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs dev
 cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
 mkdir dev/pts dev/shm; mount -t devpts devpts dev/pts; ln -s pts/ptmx /proc/self/fd dev
+ln -s fd/0 dev/stdin; ln -s fd/1 dev/stdout; ln -s fd/2 dev/stderr
 pivot_root . mnt; umount -l /mnt; mount --make-rshared /
 echo booted
 exec setpriv --bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog "$@" >/dev/null

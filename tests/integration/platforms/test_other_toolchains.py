@@ -29,6 +29,7 @@ def test_debian_13(tmp_path):
             check_pub_sub(4222, 4222)
             fill_stream()
             check_stream()
+        root.run("/srv/martlet/tools/test", seconds=3600)
     shutil.rmtree(tmp_path)
 
 
