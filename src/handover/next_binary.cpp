@@ -18,6 +18,7 @@
 #include "base/exec_pointers.h"
 #include "base/go_text.h"
 #include "base/memory_limit.h"
+#include "handover/execute.h"
 #include "handover/record_file.h"
 #include "handover/role.h"
 
@@ -36,8 +37,8 @@ absl::Status CallFailed(const std::string& what, int error) {
 // Returns the errno.
 int ExecuteAs(int binary, const Role& role, std::vector<std::string> arguments) {
   std::vector<std::string> variables = role.Environment();
-  ::fexecve(binary, base::PointersTo(arguments).data(), base::PointersTo(variables).data());
-  return errno;
+  return ExecuteFile(binary, base::PointersTo(arguments).data(),
+                     base::PointersTo(variables).data());
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 
 #include "base/exec_pointers.h"
 #include "base/out_of_memory.h"
+#include "handover/execute.h"
 
 namespace martlet::handover {
 namespace {
@@ -93,7 +94,7 @@ void RollBack(std::string_view reason) {
   std::copy_n(reason.begin(), std::min(reason.size(), kReasonBytesMax), prepared->reason);
   // The previous binary runs from its descriptor, and does not know its number.
   ::fcntl(prepared->binary, F_SETFD, FD_CLOEXEC);
-  ::fexecve(prepared->binary, prepared->argv, prepared->envp.data());
+  ExecuteFile(prepared->binary, prepared->argv, prepared->envp.data());
   rollback = Rollback::kOff;
 }
 

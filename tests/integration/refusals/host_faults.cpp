@@ -8,6 +8,7 @@
 //   SLOW_REOPEN    if set, an openat(2) that follows EMFILE is late, as on a busy host
 //   HANG_FILE      while this file exists, syncs, writes and removals of files wait
 //   SHORT_TIMERS   if set, POSIX timers run out after a second
+//   NO_EXECVEAT    if set, fexecve(3) fails
 //   POSSIBLE_CPUS  an affinity mask needs room for so many
 #include <atomic>
 #include <cerrno>
@@ -111,6 +112,11 @@ INTERCEPT(ssize_t, pwritev64v2, int fd, void* pieces, int count, off_t at, int f
 INTERCEPT(int, unlink, const char* path) {
   AwaitDisk();
   return REAL(unlink)(path);
+}
+INTERCEPT(int, fexecve, int fd, char* const* arguments, char* const* variables) {
+  if (*Setting("NO_EXECVEAT") == '\0') return REAL(fexecve)(fd, arguments, variables);
+  errno = ENOENT;
+  return -1;
 }
 INTERCEPT(int, timer_settime, timer_t timer, int flags, const itimerspec* times, void* before) {
   itimerspec own = *times;

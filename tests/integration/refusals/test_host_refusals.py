@@ -175,6 +175,15 @@ def test_a_shutdown_gives_up_on_another_file_that_hangs(server, faults, tmp_path
     assert one.wait() == 1 and "the shutdown has not finished" in one.log()
 
 
+def test_an_upgrade_and_a_rollback_need_no_execveat(server, server_command, faults):
+    for refusal in ({}, {"refuse_kind": "thread", "refuse_first": 1, "refuse_last": 99, "refuse_role": "take"}):
+        one = server(config="", own_binary=True, env=faults(no_execveat=1, **refusal))
+        user = User(one)
+        one.install(real_program(server_command))
+        assert (one.upgrade().returncode == 0) == one.runs_installed_binary() == (not refusal)
+        user.ping()
+
+
 def test_an_upgrade_ends_with_the_cause_if_both_binaries_hang(server, server_command, faults, tmp_path):
     one = server(config="", own_binary=True, env=faults(short_timers=1))
     log = tmp_path / "log"

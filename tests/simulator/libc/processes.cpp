@@ -57,6 +57,9 @@ WRAP(getauxval, uintptr_t, unsigned long type) {
   return type == AT_EXECFN ? reinterpret_cast<uintptr_t>(kProgramPath) : RealGetAuxval(type);
 }
 
+// It follows only an fexecve() that has failed, and keeps its errno.
+WRAP(execve, int) { return -1; }
+
 WRAP(fexecve, int, int, char* const* arguments, char* const* variables) {
   Process::Current().Execute(Texts(arguments), Texts(variables));
   return 0;
