@@ -101,7 +101,7 @@ REPORTS = [
         Highlight(DELIVERY + "p99, µs", "Three replicas, TLS", "p99, publish to delivery", False, "us"),
     )),
     Report("On a slow disk", "The same, but each server has an emulated network volume: a write takes 2.2 ms, and up "
-           "to 3,000 a second overlap. A latency of seconds means that the server falls behind.",
+           "to 3,000 a second overlap.",
            PRODUCTION + " --slow-disks", highlights=(
         Highlight(DELIVERY + "median, µs", "Three replicas, TLS, slow disks", "p50, publish to delivery", False, "us"),
         Highlight("16 publishers that wait for their acks: messages a second", "The same, 16 waiting publishers",
