@@ -10,7 +10,7 @@ BUILD = ROOT / "build-arm64"
 SYSROOT = ROOT / "build-sysroot"
 # A common processor of servers. The default one has features that take long to emulate.
 CPU = "neoverse-n1"
-EMULATOR = ["qemu-aarch64", "-cpu", CPU, "-L", str(SYSROOT / "root")]
+EMULATOR = ["qemu-aarch64", "-cpu", CPU, "-L", str(SYSROOT / "tree")]
 # qemu-user has no io_uring, seccomp, exec, subreapers or MADV_REMOVE, so these cases run on the emulated machine.
 NEED_A_KERNEL = {BUILD / "tests/unit" / name: cases for name, cases in {
     "base/base_test": "*", "io/io_test": "*", "store/store_test": "FileIo.*:MovedLog.*",

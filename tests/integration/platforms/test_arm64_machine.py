@@ -29,7 +29,7 @@ def machine(debian_host, tmp_path_factory):
     build(*programs)
     folder = tmp_path_factory.mktemp("machine")
     run(ROOT / "tools/packaging/make-sysroot", folder, "busybox", "linux-image-cloud-arm64", "openssl", "python3")
-    root = folder / "root"
+    root = folder / "tree"
     (kernel,) = root.glob("boot/vmlinuz-*")
     run("rm", "-r", *(root / name for name in UNUSED), *root.glob("usr/lib/*/*.a"))
     for program in (*programs, *ROOT.glob("tools/demo*.py")):

@@ -39,4 +39,4 @@ def test_debian_package_names_its_libraries_and_runs(built, server, tmp_path):
     assert "cross" not in depends
     run(ROOT / "tools/packaging/make-sysroot", tmp_path, package)  # apt refuses what it cannot satisfy
     run("dpkg-deb", "--extract", package, tmp_path / "files")
-    check_serves(server, tmp_path / "root", tmp_path / "files/usr/bin/martlet-server")
+    check_serves(server, tmp_path / "tree", tmp_path / "files/usr/bin/martlet-server")
