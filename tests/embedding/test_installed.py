@@ -50,7 +50,7 @@ def test_library_brings_no_allocator(tree):
 
 def test_headers_need_only_each_other_and_the_standard_library(tree):
     headers = sorted(find(tree, "server.h").parent.iterdir())
-    assert [header.name for header in headers] == ["options.h", "server.h", "version.h"]
+    assert [header.name for header in headers] == ["access_options.h", "options.h", "server.h", "version.h"]
     for header in headers:
         for name in re.findall(r"#include (\S+)", header.read_text()):
             assert re.fullmatch(r"<(\w+|martlet/\w+\.h)>", name), f"{header.name} includes {name}"
