@@ -28,7 +28,7 @@ template <class Write>
 void Advise(Context& context, AccountId account, std::string_view subject, std::string_view type,
             Write&& write) {
   const std::string full = "$JS.EVENT." + std::string(subject);
-  if (!context.host.IsWanted(account, full, Audience::kAnybodyOrStream, {})) return;
+  if (!context.interest.IsWanted(account, full, Audience::kAnybodyOrStream, {})) return;
   std::string body;
   json::Writer json(body);
   BeginAdvisory(context, type, json);

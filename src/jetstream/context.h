@@ -70,6 +70,7 @@ struct Context {
   // Shared with the other streams of the shard.
   EngineContext& engine;
   Host& host = engine.host;
+  Interest& interest = engine.interest;
   store::Disk* const disk = engine.disk;
   base::Random& random = engine.random;
   const Settings& settings = engine.settings;

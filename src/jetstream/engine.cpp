@@ -295,7 +295,7 @@ Strand* Engine::RouteToApi(bool is_whole_api, const Incoming& message, const Sen
   // Another member may lack the interest that the requester's own server has seen.
   const bool tells = context_.shard == 0 && !message.reply.empty() &&
                      (cluster_ == nullptr || !sender.is_remote) &&
-                     context_.host.HasNoResponder(message.account, message.subject);
+                     context_.interest.HasNoResponder(message.account, message.subject);
   return tells ? &strands_.Of(api.account().name(), kAccountStrand) : nullptr;
 }
 

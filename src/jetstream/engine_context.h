@@ -66,6 +66,7 @@ struct EngineContext {
                 Settings its_settings, Directory& its_directory, unsigned its_shard);
 
   Host& host;
+  Interest& interest = host.interest();
   store::Disk* const disk;  // null: all streams are in memory
   base::TimerWheel& timers;
   Directory& directory;
@@ -97,7 +98,7 @@ struct EngineContext {
   absl::node_hash_map<AccountId, subject::FilterTree<Consumer*>> push_consumers;
   // By the subjects of their requests.
   absl::node_hash_map<AccountId, subject::FilterTree<ExternalOrigin*>> external_origins;
-  // By Host::LinkTo(), the consumers that wait for an answer to flow control.
+  // By Interest::LinkTo(), the consumers that wait for an answer to flow control.
   absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
   std::vector<std::string> cut_off;                 // see Engine::SetCutOff()
   std::shared_ptr<SharedSubjects> shared_subjects;  // null until the first diagnosis

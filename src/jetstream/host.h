@@ -11,12 +11,12 @@
 #include "auth/nkey.h"
 #include "base/log_line.h"
 #include "base/memory_guard.h"
+#include "jetstream/interest.h"
 #include "subject/account.h"
 #include "subject/reserved.h"
 
 namespace martlet::jetstream {
 
-using subject::AccountId;
 using subject::Purpose;
 
 /// Who must know the subscriptions so far before a response leaves.
@@ -48,11 +48,6 @@ struct Sender {
   bool is_in_transfer = false;  // see Host::SubscribeForTransfer()
 };
 
-/// The kind of subscriber to look for. kExact and kGroup: one that named the subject without
-/// wildcards, outside or in a queue group. The engine's own subscriptions count only for
-/// kAnybodyOrStream, and for kFollower if they are exact.
-enum class Audience : uint8_t { kAnybody, kAnybodyOrStream, kExact, kGroup, kFollower };
-
 inline constexpr std::string_view kNotClustered =
     "replicas > 1 not supported in non-clustered mode";
 
@@ -63,25 +58,9 @@ struct Membership {
   bool founds = false;  // it begins as the only member, and the others join it
 };
 
-/// Interest of another cluster, outside of queue groups.
-struct GatewayFilter {
-  AccountId account = subject::kGlobalAccount;
-  std::string cluster;
-  std::string filter;
-};
-
-/// Another cluster that is configured or connected.
-struct ClusterLink {
-  std::string name;
-  bool is_up = false;
-  bool shares_streams = false;  // it is up, and both have the scope `supercluster`
-  friend bool operator==(const ClusterLink&, const ClusterLink&) = default;
-};
-
 /// Thread: that of the engine.
 class Host {
  public:
-  static constexpr size_t kWalkedFilters = 1024;
   static constexpr uint64_t kClustersTimeoutMs = 500;  // of AwaitClusters()
 
   virtual ~Host() = default;
@@ -92,9 +71,8 @@ class Host {
   /// For the Outbox alone. Returns false if the message has no recipient. The engine's own
   /// subscriptions get it during the call.
   virtual bool Publish(const Outgoing& message) = 0;
-  /// `group` is for Audience::kGroup.
-  virtual bool IsWanted(AccountId account, std::string_view subject, Audience audience,
-                        std::string_view group) = 0;
+  /// It lasts as long as the host.
+  virtual Interest& interest() = 0;
   /// Other shards have more to do than they can; deliveries have to wait.
   virtual bool IsCongested() = 0;
   /// Engine::Work() has something to do.
@@ -123,11 +101,6 @@ class Host {
   }
   /// Whether the engine before an upgrade had this subscription, and this one has not made it yet.
   virtual bool HadSubscribed(AccountId /*account*/, std::string_view /*subject*/) { return false; }
-  /// A number for the leaf link, here or on another member, behind which the subject has a
-  /// subscriber. 0: there is none.
-  virtual uint64_t LinkTo(AccountId /*account*/, std::string_view /*subject*/) { return 0; }
-  /// Whether nothing but subscriptions to a whole API, on any server, matches the subject.
-  virtual bool HasNoResponder(AccountId /*account*/, std::string_view /*subject*/) { return false; }
   /// Asks for an account that the engine does not know; with `has_streams` until it has come.
   /// False: the server has no resolver.
   virtual bool WantAccount(const std::string& /*name*/, bool /*has_streams*/) { return false; }
@@ -136,28 +109,18 @@ class Host {
   /// Calls `done` when all clusters know the subscriptions so far, or that has timed out. The
   /// engine lasts until then.
   virtual void AwaitClusters(AccountId /*account*/, const std::function<void()>& done) { done(); }
-  virtual std::vector<ClusterLink> ClusterLinks() { return {}; }
   /// Publishes in that cluster alone, whatever its interest. False: there is no link.
   virtual bool SendToCluster(std::string_view /*cluster*/, const Outgoing& /*message*/) {
     return false;
   }
   /// False while another member of the cluster holds its streams.
   virtual bool ServesStreams() { return true; }
-  /// Whether requests with this prefix, such as `$JS.west.API`, go to another cluster.
-  virtual bool IsBehindGateway(AccountId /*account*/, const std::string& /*api*/) { return false; }
-  /// Looks at about kWalkedFilters filters from a place on, and returns the next place. Both the
-  /// first and the end are 0.
-  virtual uint32_t WalkGatewayInterest(uint32_t /*from*/, std::vector<GatewayFilter>& /*out*/) {
-    return 0;
-  }
 
   // For a server in a cluster.
   /// As Subscribe(), but of all servers that have called it only one gets each message.
   virtual uint64_t SubscribeInGroup(AccountId account, std::string_view subject) {
     return Subscribe(account, subject);
   }
-  /// Whether another server has a subscription with exactly this filter.
-  virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
   /// Has every Martlet that hears of it set Sender::is_in_transfer in all copies of a message. It
   /// hears of the earlier subscriptions first. With `is_for_hubs`, a hub sets it instead, in the
   /// copy for one of the members that have called this.

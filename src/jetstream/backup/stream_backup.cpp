@@ -242,7 +242,7 @@ Task::Progress StreamBackup::Continue() {
   if (stream == nullptr) return End("500 stream closed", "stream closed");
   // A client may ask before it subscribes, and have a wildcard for all its answers.
   const auto is_wanted = [&](Audience audience) {
-    return context_.host.IsWanted(account_.id(), deliver_subject_, audience, {});
+    return context_.interest.IsWanted(account_.id(), deliver_subject_, audience, {});
   };
   const bool exact = is_wanted(Audience::kExact);
   if (had_interest_ && !exact) return End("408 No Interest", "no interest");

@@ -285,8 +285,8 @@ ApiError ConsumerSet::Update(Consumer& known, const std::string& name, ConsumerC
     return {10012, std::move(wrong), 500};
   }
   if (config.deliver_subject != known.config().deliver_subject &&
-      context_.host.IsWanted(stream_.account_id(), known.config().deliver_subject,
-                             Audience::kAnybody, {})) {
+      context_.interest.IsWanted(stream_.account_id(), known.config().deliver_subject,
+                                 Audience::kAnybody, {})) {
     return {10013, "consumer name already in use"};
   }
   if (const std::string_view added = features.AddedTo(known.features()); !added.empty()) {

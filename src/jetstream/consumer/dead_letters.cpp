@@ -120,16 +120,17 @@ void DeadLetters::Send(uint64_t sequence) {
                        dying.reason};
   const std::string subject = DeadLetterSubject(death, message.subject);
   context_.steps += StepsFor(message.body.size());
-  if (!context_.host.IsWanted(stream.account_id(), subject, Audience::kAnybodyOrStream, {}))
+  if (!context_.interest.IsWanted(stream.account_id(), subject, Audience::kAnybodyOrStream, {}))
     return Fail(sequence, "no stream listens on its subject, or that stream has no leader");
   const std::string headers = DeadLetterHeaders(death, message);
   const size_t bytes = headers.size() + message.body.size();
   // Its headers may go beyond max_payload, as those of a sourced message do. But each attempt would
   // close a link to a nats-server.
   const int64_t most = context_.settings.max_payload_bytes;
-  if (std::cmp_greater(bytes, most) && (std::cmp_greater(message.body.size(), most) ||
-                                        std::cmp_greater(bytes, most + kExcessBytesMax) ||
-                                        context_.host.LinkTo(stream.account_id(), subject) != 0)) {
+  if (std::cmp_greater(bytes, most) &&
+      (std::cmp_greater(message.body.size(), most) ||
+       std::cmp_greater(bytes, most + kExcessBytesMax) ||
+       context_.interest.LinkTo(stream.account_id(), subject) != 0)) {
     on_too_large_(sequence);
     return Fail(sequence, "its copy has " + std::to_string(bytes) +
                               " bytes with its headers; raise max_payload, which is " +

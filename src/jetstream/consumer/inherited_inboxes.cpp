@@ -16,7 +16,8 @@ std::string_view InboxPrefix(std::string_view inbox) {
 }  // namespace
 
 bool InheritedInboxes::IsWanted(std::string_view inbox, Audience audience) const {
-  return consumer_.context().host.IsWanted(consumer_.stream().account_id(), inbox, audience, {});
+  return consumer_.context().interest.IsWanted(consumer_.stream().account_id(), inbox, audience,
+                                               {});
 }
 
 // A client that never expires its requests does not know the status.

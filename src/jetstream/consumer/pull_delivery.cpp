@@ -182,8 +182,8 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
       if (request.bytes == 0) request.messages = 1;
     }
     if (request.reply == context_.served_reply ||
-        context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
-                               {})) {
+        context_.interest.IsWanted(consumer_.stream().account_id(), request.reply,
+                                   Audience::kAnybody, {})) {
       return &request;
     }
     if (assigned) pin_.Forget();
@@ -228,8 +228,8 @@ void PullDelivery::CheckRequests(bool at_end) {
       consumer_.SendStatus(request.reply, "404 No Messages");
       return true;
     }
-    if (!context_.host.IsWanted(consumer_.stream().account_id(), request.reply, Audience::kAnybody,
-                                {})) {
+    if (!context_.interest.IsWanted(consumer_.stream().account_id(), request.reply,
+                                    Audience::kAnybody, {})) {
       return true;
     }
     if (request.next_heartbeat_ns != 0) {

@@ -25,11 +25,11 @@ bool PushDelivery::CheckInterest() {
   // A stored or restored consumer may have a subject that a new one is refused.
   const bool wanted =
       !subject::IsReservedDestination(config_.deliver_subject) &&
-      context_.host.IsWanted(consumer_.stream().account_id(), config_.deliver_subject,
-                             group.empty() ? plain : Audience::kGroup, group);
+      context_.interest.IsWanted(consumer_.stream().account_id(), config_.deliver_subject,
+                                 group.empty() ? plain : Audience::kGroup, group);
   const uint64_t link =
       wanted && config_.flow_control
-          ? context_.host.LinkTo(consumer_.stream().account_id(), config_.deliver_subject)
+          ? context_.interest.LinkTo(consumer_.stream().account_id(), config_.deliver_subject)
           : 0;
   if (link != link_) {
     SetWaiting(false);

@@ -64,7 +64,7 @@ class PushDelivery {
   const AckState& acks_;
   bool bound_ = false;
   bool waits_on_link_ = false;
-  uint64_t link_ = 0;  // see Host::LinkTo(); 0 without flow control
+  uint64_t link_ = 0;  // see Interest::LinkTo(); 0 without flow control
   FlowWindow flow_;
   int64_t next_heartbeat_ns_ = 0;
   Timer heartbeat_timer_ = Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);

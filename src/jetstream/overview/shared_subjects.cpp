@@ -72,8 +72,8 @@ SharedSubjects::Findings SharedSubjects::FindOverlaps(Context& asker) {
   Slice slice(asker);
   for (uint32_t place = 0; !listings.empty();) {
     std::vector<GatewayFilter> filters;
-    place = asker.host.WalkGatewayInterest(place, filters);
-    asker.steps += Host::kWalkedFilters;
+    place = asker.interest.WalkGatewayInterest(place, filters);
+    asker.steps += Interest::kWalkedFilters;
     for (const auto& [account, cluster, filter] : filters) {
       const auto listing = listings.find(account);
       const bool is_for_keys = filter.starts_with(kKeysRoot);
@@ -121,7 +121,7 @@ void SharedSubjects::Ask(Context& asker) {
     finding.due_ms = now_ms + std::clamp(now_ms - finding.changed_ms, kSoonestMs, kLatestMs);
     const std::string request =
         subject::QualifiedFilter("$JS.API.STREAM.NAMES", subject::DomainOfCluster(key.cluster));
-    if (!asker.host.IsWanted(key.account, request, Audience::kAnybody, {})) continue;
+    if (!asker.interest.IsWanted(key.account, request, Audience::kAnybody, {})) continue;
     inlets.try_emplace(key.account, asker.engine, key.account, inbox + "*", receiver);
     std::string body = R"({"subject":)";
     json::AppendQuoted(key.subject, body);

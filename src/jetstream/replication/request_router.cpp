@@ -350,7 +350,7 @@ bool RequestRouter::AwaitsReplyInterest(const note::Request& request, uint64_t u
     return false;
   const AccountId requester =
       request.is_system ? engine.settings.system_account.value_or(account->id()) : account->id();
-  return !engine.host.IsWanted(requester, request.reply, Audience::kAnybodyOrStream, {});
+  return !engine.interest.IsWanted(requester, request.reply, Audience::kAnybodyOrStream, {});
 }
 
 // Only the copy from a route tells whether it is older than this server's leadership.

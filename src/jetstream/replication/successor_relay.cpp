@@ -99,7 +99,7 @@ void SuccessorRelay::Follow() {
   const uint64_t now = replica_.now();
   if (!wait_->has_seen_successor) {
     std::erase_if(wait_->awaited, [this](const std::string& filter) {
-      return strand_.host.HasRemoteFilter(wait_->account, filter);
+      return strand_.interest.HasRemoteFilter(wait_->account, filter);
     });
     wait_->has_seen_successor = wait_->awaited.empty();
     wait_->ends = wait_->has_seen_successor ? now + kSpreadMs : until_;
@@ -159,8 +159,8 @@ void SuccessorRelay::Keep(const Incoming& message) {
     wait_->bytes += bytes;
     wait_->kept.push_back(CopyOf(*strand_.engine.find_account(replica_.key().account), message));
   } else if (message.subject.starts_with(kDirectPrefix) &&
-             !strand_.host.HasRemoteFilter(message.account,
-                                           std::string(kDirectPrefix) + strand_.name)) {
+             !strand_.interest.HasRemoteFilter(message.account,
+                                               std::string(kDirectPrefix) + strand_.name)) {
     PassOn(message, false);
   }
 }

@@ -74,7 +74,7 @@ void ExternalOrigin::Leave() {
 // name when a server gets gateways, because a work queue takes no second consumer.
 std::string ExternalOrigin::OwnName() {
   if (!source_.external) return feed_.consumer();  // in one JetStream, and either stream may move
-  is_in_other_cluster_ = is_in_other_cluster_ || context_.host.IsBehindGateway(account_, api_);
+  is_in_other_cluster_ = is_in_other_cluster_ || context_.interest.IsBehindGateway(account_, api_);
   if (!is_in_other_cluster_) return feed_.consumer();
   return feed_.consumer() + "-" + auth::ShortHash(context_.settings.gateway_name);
 }
@@ -151,7 +151,7 @@ void ExternalOrigin::Watch(std::string subject) {
 }
 
 bool ExternalOrigin::CheckInterest() {
-  is_cut_off_ = !context_.host.IsWanted(account_, watched_, Audience::kAnybodyOrStream, {});
+  is_cut_off_ = !context_.interest.IsWanted(account_, watched_, Audience::kAnybodyOrStream, {});
   return !is_cut_off_;
 }
 

@@ -26,7 +26,7 @@ ClusterCalls::Texts ClusterCalls::Call(CallMessage::Kind kind, const std::string
   const uint64_t id = ++last_id_;
   const Texts& replies = replies_[id];
   for (int left = kind == CallMessage::Kind::kNames ? 3 : 6; left > 0; --left) {
-    const ClusterLinks links = engine_.host.ClusterLinks();
+    const ClusterLinks links = engine_.interest.ClusterLinks();
     size_t expected = replies.size();
     for (const auto& [cluster, texts] : arguments) {
       if (replies.contains(cluster) || !IsReachable(links, cluster)) continue;

@@ -89,7 +89,7 @@ void DirectoryLeader::AddOutsiders(DirectoryChange& change) {
 }
 
 DirectoryChange DirectoryLeader::Prepare(std::vector<SyncMessage> messages) {
-  links_ = engine_.host.ClusterLinks();
+  links_ = engine_.interest.ClusterLinks();
   const ClusterRecord& stored = directory_.Of(self_).record;
   ClusterRecord own = stored;
   own.name = self_;

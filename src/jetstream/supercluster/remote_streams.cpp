@@ -52,7 +52,7 @@ bool RemoteStreams::AddNames(const std::string& filter, std::vector<std::string>
   const std::string self = request_.context.settings.gateway_name;
   ClusterCalls::Texts asked;
   for (const std::string& cluster :
-       VotersOf(all->store().directory(), self, request_.context.host.ClusterLinks())) {
+       VotersOf(all->store().directory(), self, request_.context.interest.ClusterLinks())) {
     if (cluster != self) asked[cluster] = {filter};
   }
   const ClusterCalls::Texts replies = all->calls().Call(CallMessage::Kind::kNames, account, asked);

@@ -202,7 +202,7 @@ void RepeatLater(const ApiRequest& request) {
 
 bool ForwardToCluster(EngineContext& engine, note::Request request, const std::string& cluster) {
   if (!CountHop(engine, request)) return true;
-  if (!IsReachable(engine.host.ClusterLinks(), cluster) ||
+  if (!IsReachable(engine.interest.ClusterLinks(), cluster) ||
       !engine.host.SendToCluster(cluster,
                                  AsOutgoing(engine.find_account(request.account)->id(), request)))
     return false;

@@ -184,7 +184,7 @@ void Supercluster::Work() {
 ApiError Supercluster::Forget(const std::string& cluster) {
   const StreamDirectory& directory = store_.directory();
   const std::string& self = engine_.settings.gateway_name;
-  const ClusterLinks links = engine_.host.ClusterLinks();
+  const ClusterLinks links = engine_.interest.ClusterLinks();
   const auto counts_it = [&](const ClusterRecord& member) {
     return std::ranges::count(member.voters, cluster) > 0;
   };
@@ -219,7 +219,7 @@ void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
   constexpr size_t kNamedMax = 20;
   const StreamDirectory& directory = store_.directory();
   const std::string& self = engine_.settings.gateway_name;
-  const ClusterLinks links = engine_.host.ClusterLinks();
+  const ClusterLinks links = engine_.interest.ClusterLinks();
   for (const std::string& cluster : directory.Of(self).record.voters) {
     const StreamDirectory::OfCluster& other = directory.Of(cluster);
     if (cluster == self || (IsReachable(links, cluster) && other.record.is_member())) continue;

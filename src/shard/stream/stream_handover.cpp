@@ -233,7 +233,7 @@ void StreamHandover::BeginRound() {
 // On a fiber, so that the shard goes on reading its rings: a full one would pause core traffic.
 void StreamHandover::Load() {
   Enter(Phase::kLoading);
-  for (const auto& [number, subscription] : port_.subscriptions_) {
+  for (const auto& [number, subscription] : port_.numbers_.all()) {
     const subject::Filter& filter = *subscription->filter;
     placeholders_.emplace(Key(filter.account(), KindOf(number), filter.text()), number);
   }
@@ -304,7 +304,7 @@ uint64_t StreamHandover::Claim(subject::AccountId account, std::string_view subj
 
 StreamHandover::Kind StreamHandover::KindOf(uint64_t subscription) const {
   if (port_.as_client_.contains(subscription)) return Kind::kAsClient;
-  return port_.subscriptions_.at(subscription)->filter->queued() ? Kind::kShared : Kind::kPlain;
+  return port_.numbers_.all().at(subscription)->filter->queued() ? Kind::kShared : Kind::kPlain;
 }
 
 void StreamHandover::Export(handover::Writer& out) const {
@@ -312,10 +312,10 @@ void StreamHandover::Export(handover::Writer& out) const {
   out.Flag(port_.serves_);
   out.Signed(max_store_bytes_.value_or(-1));
   out.Number(port_.fences_.last());
-  out.Number(port_.subscriptions_made_);
+  out.Number(port_.numbers_.last());
   {
     const handover::Writer::Group all(out);
-    for (const auto& [number, subscription] : port_.subscriptions_) {
+    for (const auto& [number, subscription] : port_.numbers_.all()) {
       const handover::Writer::Group one(out);
       out.Number(number);
       out.Number(subscription->filter->account());
@@ -340,18 +340,18 @@ void StreamHandover::Import(handover::Reader& in) {
       const subject::AccountId account = port_.context_.accounts.Read(one);
       const Kind kind = one.Enum(Kind::kAsClient);
       const std::string_view filter = one.Text();
-      if (number == 0 || port_.subscriptions_.contains(number) || !subject::IsValidFilter(filter) ||
+      if (number == 0 || port_.numbers_.all().contains(number) || !subject::IsValidFilter(filter) ||
           subject::BreaksControlLine(filter)) {
         one.Fail("a subscription of JetStream");
       }
       if (!one.ok()) return;
-      port_.subscriptions_made_ = number - 1;
+      port_.numbers_.set_last(number - 1);
       kind == Kind::kShared ? port_.SubscribeInGroup(account, filter)
                             : port_.Subscribe(account, filter);
       if (kind == Kind::kAsClient) port_.as_client_.try_emplace(number, account, filter);
     });
   }
-  port_.subscriptions_made_ = made;
+  port_.numbers_.set_last(made);
   held_.Import(own);
   engine_state_ = own.Text();
   memory_.Import(own);

@@ -163,7 +163,7 @@ uint32_t StreamInterest::WalkGatewayInterest(uint32_t from,
     if (peer.gateway != nullptr && peer.link_key == 0 && filter.weight() != 0)
       out.push_back({filter.account(), peer.origin, std::string(filter.text())});
   };
-  return context_.index.Walk(from, jetstream::Host::kWalkedFilters, add);
+  return context_.index.Walk(from, jetstream::Interest::kWalkedFilters, add);
 }
 
 // The links to one cluster count as one, because another member knows them only by that.

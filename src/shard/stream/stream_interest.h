@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "jetstream/engine.h"
-#include "jetstream/host.h"
+#include "jetstream/interest.h"
 #include "session/system/service.h"
 
 namespace martlet::shard {
@@ -19,22 +19,21 @@ bool ImportsService(const accounts::Version* account, std::string_view filter);
 /// Reads the shard's index and accounts. It has no state of its own.
 ///
 /// Thread: its shard's.
-class StreamInterest {
+class StreamInterest final : public jetstream::Interest {
  public:
   explicit StreamInterest(session::ShardContext& context) : context_(context) {}
 
-  // See jetstream::Host.
-  bool HasRemoteFilter(subject::AccountId account, std::string_view filter);
-  bool HasNoResponder(subject::AccountId account, std::string_view subject);
-  uint64_t LinkTo(subject::AccountId account, std::string_view subject);
+  bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override;
+  bool HasNoResponder(subject::AccountId account, std::string_view subject) override;
+  uint64_t LinkTo(subject::AccountId account, std::string_view subject) override;
   /// This server's gateways that lead to subscribers of the subjects.
   std::vector<subject::RouteKey> GatewaysTo(subject::AccountId account,
                                             const std::vector<std::string_view>& subjects);
-  std::vector<jetstream::ClusterLink> ClusterLinks();
-  bool IsBehindGateway(subject::AccountId account, const std::string& api);
-  uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out);
+  std::vector<jetstream::ClusterLink> ClusterLinks() override;
+  bool IsBehindGateway(subject::AccountId account, const std::string& api) override;
+  uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out) override;
   bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
-                std::string_view group);
+                std::string_view group) override;
 
   /// Takes a StreamInterestRecord. `engine` may be null.
   void OnRecord(std::span<const char> record, jetstream::Engine* engine);

@@ -434,10 +434,10 @@ void StreamPort::Report(base::LogLevel level, const std::string& line) {
 
 void StreamPort::OnMessage(const delivery::Subscription& subscription,
                            const delivery::Message& message, const delivery::Source& source) {
-  const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end() || is_muted_) return;
+  const uint64_t number = numbers_.Find(subscription);
+  if (number == 0 || is_muted_) return;
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
-  const bool is_client = !as_client_.empty() && as_client_.contains(number->second);
+  const bool is_client = !as_client_.empty() && as_client_.contains(number);
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
   if (ack_mark_ != 0 && IsAckForOthers(message.subject, ack_mark_)) return;
   const std::string_view subject =
@@ -464,8 +464,8 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
                                           .headers = payload.substr(0, message.header_bytes),
                                           .body = payload.substr(message.header_bytes)};
     if (is_held) [[unlikely]] {
-      handover_.Hold(number->second, is_client, incoming, sender);
-    } else if (!engine_->Take(number->second, incoming, sender)) {
+      handover_.Hold(number, is_client, incoming, sender);
+    } else if (!engine_->Take(number, incoming, sender)) {
       drops_.Add();
     }
   }
@@ -474,9 +474,9 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
 bool StreamPort::Try(const delivery::Subscription& subscription, const delivery::Message& message,
                      const delivery::Source& source,
                      const std::function<void(proto::StreamTrial)>& done) {
-  const auto number = numbers_.find(&subscription);
-  if (number == numbers_.end() || !Hears(source) || handover_.holds()) return false;
-  return engine_->TryPublish(number->second,
+  const uint64_t number = numbers_.Find(subscription);
+  if (number == 0 || !Hears(source) || handover_.holds()) return false;
+  return engine_->TryPublish(number,
                              {.account = message.account,
                               .subject = message.subject,
                               .reply = message.reply,
@@ -487,18 +487,18 @@ bool StreamPort::Try(const delivery::Subscription& subscription, const delivery:
 
 uint64_t StreamPort::Subscribe(subject::AccountId account, std::string_view subject) {
   const uint64_t kept = handover_.Claim(account, subject, StreamHandover::Kind::kPlain);
-  return kept != 0 ? kept : Number(Service::Subscribe(account, subject));
+  return kept != 0 ? kept : numbers_.Add(Service::Subscribe(account, subject));
 }
 
 // The name is the reference's.
 uint64_t StreamPort::SubscribeInGroup(subject::AccountId account, std::string_view subject) {
   const uint64_t kept = handover_.Claim(account, subject, StreamHandover::Kind::kShared);
-  return kept != 0 ? kept : Number(Service::SubscribeInGroup(account, subject, "_sys_"));
+  return kept != 0 ? kept : numbers_.Add(Service::SubscribeInGroup(account, subject, "_sys_"));
 }
 
 uint64_t StreamPort::SubscribeForTransfer(subject::AccountId account, std::string_view subject,
                                           bool is_for_hubs) {
-  return Number(Service::SubscribeInGroup(
+  return numbers_.Add(Service::SubscribeInGroup(
       account, subject, is_for_hubs ? subject::kHubTransferGroup : subject::kTransferGroup));
 }
 
@@ -509,18 +509,11 @@ uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_v
   return number;
 }
 
-uint64_t StreamPort::Number(delivery::Subscription& subscription) {
-  subscriptions_.emplace(++subscriptions_made_, &subscription);
-  numbers_.emplace(&subscription, subscriptions_made_);
-  return subscriptions_made_;
-}
-
 void StreamPort::Unsubscribe(uint64_t subscription) {
   if (handover_.keeps_subscriptions()) return;
-  const auto found = subscriptions_.extract(subscription);
-  if (found.empty()) return;
-  numbers_.erase(found.mapped());
-  Service::Unsubscribe(*found.mapped());
+  delivery::Subscription* const found = numbers_.Remove(subscription);
+  if (found == nullptr) return;
+  Service::Unsubscribe(*found);
   if (const auto client = as_client_.extract(subscription);
       client && !is_stopping_ && engine_ != nullptr) {
     interest_.ShareChange(client.mapped().first, client.mapped().second, *engine_);

@@ -9,8 +9,6 @@
 #include <string>
 #include <vector>
 
-#include <absl/container/flat_hash_map.h>
-
 #include "base/timer_wheel.h"
 #include "cluster/events.h"
 #include "io/loop.h"
@@ -29,6 +27,7 @@
 #include "shard/stream/raft_peers.h"
 #include "shard/stream/stream_handover.h"
 #include "shard/stream/stream_interest.h"
+#include "shard/stream/subscription_numbers.h"
 #include "store/disk.h"
 
 namespace martlet::shard {
@@ -126,32 +125,12 @@ class StreamPort final : public session::Service, private jetstream::Host {
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
   }
-  bool HasRemoteFilter(subject::AccountId account, std::string_view filter) override {
-    return interest_.HasRemoteFilter(account, filter);
-  }
-  bool HasNoResponder(subject::AccountId account, std::string_view subject) override {
-    return interest_.HasNoResponder(account, subject);
-  }
-  uint64_t LinkTo(subject::AccountId account, std::string_view subject) override {
-    return interest_.LinkTo(account, subject);
-  }
-  bool IsBehindGateway(subject::AccountId account, const std::string& api) override {
-    return interest_.IsBehindGateway(account, api);
-  }
-  std::vector<jetstream::ClusterLink> ClusterLinks() override { return interest_.ClusterLinks(); }
   bool SendToCluster(std::string_view cluster, const jetstream::Outgoing& message) override;
   bool ServesStreams() override { return serves_; }
-  uint32_t WalkGatewayInterest(uint32_t from, std::vector<jetstream::GatewayFilter>& out) override {
-    return interest_.WalkGatewayInterest(from, out);
-  }
   bool WantAccount(const std::string& name, bool has_streams) override;
-  uint64_t Number(delivery::Subscription& subscription);
   void Unsubscribe(uint64_t subscription) override;
   bool Publish(const jetstream::Outgoing& message) override;
-  bool IsWanted(subject::AccountId account, std::string_view subject, jetstream::Audience audience,
-                std::string_view group) override {
-    return interest_.IsWanted(account, subject, audience, group);
-  }
+  jetstream::Interest& interest() override { return interest_; }
   bool IsCongested() override { return context_.outbox.blocked(); }
   const base::MemoryGuard& Memory() override { return context_.outbox.interconnect().memory(); }
   void AwaitClusters(subject::AccountId account, const std::function<void()>& done) override;
@@ -206,9 +185,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   std::map<uint64_t, std::pair<subject::AccountId, std::string>> as_client_;
   HeldResponses held_responses_{context_, *this};
   FencePort fences_{context_, *this};
-  uint64_t subscriptions_made_ = 0;
-  absl::flat_hash_map<uint64_t, delivery::Subscription*> subscriptions_;
-  absl::flat_hash_map<const delivery::Subscription*, uint64_t> numbers_;
+  SubscriptionNumbers numbers_;
   const unsigned first_shard_;
   DropReport& drops_;
   jetstream::Directory& directory_;

@@ -161,7 +161,7 @@ class World {
   void WorkIfWanted() {
     while (wants_work_) Turn();
   }
-  struct Shard final : Host {
+  struct Shard final : Host, Interest {
     Shard(World& its_world, unsigned number) : world(its_world) {
       const Settings& sizes = world.sizes_;
       if (world.disk_ != nullptr)
@@ -191,6 +191,7 @@ class World {
       world.for_clients_ = nullptr;
       return world.listening_;
     }
+    Interest& interest() override { return *this; }
     bool IsWanted(AccountId /*account*/, std::string_view /*subject*/, Audience /*audience*/,
                   std::string_view /*group*/) override {
       ++world.calls;

@@ -45,7 +45,7 @@ class ClusterWorld {
   class Server;
 
   /// One stream shard of a server.
-  class Shard final : public Host {
+  class Shard final : public Host, private Interest {
    public:
     Shard(Server& server, unsigned index);
 
@@ -68,6 +68,7 @@ class ClusterWorld {
                                   bool is_for_hubs) override;
     void Unsubscribe(uint64_t subscription) override { subscriptions.erase(subscription); }
     bool Publish(const Outgoing& message) override { return server_.Publish(message); }
+    Interest& interest() override { return *this; }
     bool IsWanted(AccountId account, std::string_view subject, Audience audience,
                   std::string_view /*group*/) override {
       return server_.IsWanted(account, subject, audience);
