@@ -50,6 +50,10 @@ cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
 warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
 if cxx.get_id() == 'gcc' and get_option('optimization') == '3'
   add_project_arguments('-specs=' + meson.project_source_root() / 'tools/skipped_passes.specs', language: 'cpp')
+  if host_machine.cpu_family() == 'x86_64'
+    # These processors reorder instructions themselves, and the pass takes 3 % of the time.
+    add_project_arguments('-fno-schedule-insns2', language: 'cpp')
+  endif
 endif
 # Each block instantiates the templates of its headers again, which costs GCC up to six seconds in the upper layers.
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
@@ -94,7 +98,7 @@ endif
 # Declared here so that it lands in the top of the build directory.
 martlet_server = executable('martlet-server', 'src/main.cpp',
   # Of a template that several libraries instantiate, the linker keeps the first copy: these have the fastest.
-  link_whole: [delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
+  link_whole: [delivery_lib, shard_lib, jetstream_lib, store_lib],
   dependencies: [precompiled_dep, server_dep, mimalloc_dep, portable_dep],
   override_options: cold_options,
   install: true)

@@ -14,7 +14,7 @@ lockstep = executable('lockstep',
   'lockstep_server.cpp',
   'main.cpp',
   # In the server's order, for the same copies of templates.
-  link_whole: [delivery_lib, session_lib, shard_lib],
+  link_whole: [delivery_lib, shard_lib],
   dependencies: [precompiled_dep, server_dep, load_dep, mimalloc_dep, valgrind_headers_dep],
   override_options: cold_options)
 

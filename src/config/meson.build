@@ -9,10 +9,8 @@ config_sources = files(
   'credentials.cpp',
   'cursor.cpp',
   'digest.cpp',
-  'explain.cpp',
   'gateway_keys.cpp',
   'gateway_rules.cpp',
-  'given.cpp',
   'jetstream_keys.cpp',
   'key_info.cpp',
   'leaf_keys.cpp',
@@ -44,3 +42,5 @@ config_sources = files(
   'validate.cpp',
   'value.cpp',
   'websocket_keys.cpp')
+
+config_extra_sources = files('explain.cpp', 'given.cpp')

@@ -3,7 +3,7 @@ martlet_lib = shared_library('martlet',
   'exchange.cpp',
   'given_options.cpp',
   'public_server.cpp',
-  dependencies: server_dep,
+  dependencies: [server_dep, extras_dep],
   # nodelete: a thread that waits for a name server can outlive its server, and needs its code.
   link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'exports.map', '-Wl,-z,nodelete'],
   link_depends: 'exports.map',
@@ -14,6 +14,7 @@ martlet_lib = shared_library('martlet',
   install: true)
 
 install_headers(
+  '../../include/martlet/access_options.h',
   '../../include/martlet/options.h',
   '../../include/martlet/server.h',
   '../../include/martlet/version.h',

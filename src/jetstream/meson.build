@@ -21,7 +21,6 @@ jetstream_cold_lib = static_library('jetstream_cold',
   'backup/consumer_entry.cpp',
   'backup/foreign_stream.cpp',
   'backup/restore_confirmation.cpp',
-  'backup/store_import.cpp',
   'backup/stream_backup.cpp',
   'backup/stream_draft.cpp',
   'backup/stream_restore.cpp',
@@ -216,3 +215,5 @@ jetstream_lib = static_library('jetstream',
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
   dependencies: [store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep])
+
+jetstream_extra_sources = files('backup/store_import.cpp')

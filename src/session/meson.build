@@ -1,9 +1,10 @@
+# Compiled in shard_lib and server_lib; src/meson.build says why.
 subdir('leaf')
 subdir('login')
 subdir('mqtt')
 
 # What runs for a reload, malformed input or a request to the server itself.
-session_cold_lib = static_library('session_cold',
+session_cold_sources = files(
   'system/barriers.cpp',
   'client/client_faults.cpp',
   'client/client_handover.cpp',
@@ -35,13 +36,9 @@ session_cold_lib = static_library('session_cold',
   'trace/trace_event.cpp',
   'trace/trace_part.cpp',
   'trace/tracer.cpp',
-  'system/user_info.cpp',
-  login_sources,
-  leaf_link_cold_sources,
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, delivery_dep, transport_dep])
-# One unity block, so that the path of a message is inlined across these files.
-session_lib = static_library('session',
+  'system/user_info.cpp') + login_sources + leaf_link_cold_sources
+
+session_sources = files(
   'client/client_informer.cpp',
   'client/client_pinger.cpp',
   'client/client_publisher.cpp',
@@ -67,12 +64,8 @@ session_lib = static_library('session',
   'route/route_session.cpp',
   'route/s2_layer.cpp',
   'system/service.cpp',
-  'unread_input.cpp',
-  leaf_link_sources,
-  override_options: one_block,
-  dependencies: [precompiled_dep, delivery_dep, transport_dep])
+  'unread_input.cpp') + leaf_link_sources
+
 session_mqtt_lib = static_library('session_mqtt', mqtt_session_sources,
   override_options: warm_options + one_block,
   dependencies: [precompiled_dep, delivery_dep, transport_dep])
-session_dep = declare_dependency(link_with: [session_lib, session_cold_lib, session_mqtt_lib],
-  dependencies: [delivery_dep, transport_dep])

@@ -1,4 +1,4 @@
-# Compiled with src/server, whose meson.build says why.
+# Compiled in server_lib; src/meson.build says why.
 tuning_sources = files(
   'machine.cpp',
   'plan.cpp',

@@ -2,7 +2,7 @@
 # where libFuzzer is installed. The fuzzers for long runs need clang and -Dfuzzers=true.
 fuzz_targets = [
   ['account_claims', [resolver_dep, http_dep]],
-  ['backup', jetstream_dep],
+  ['backup', extras_dep],
   ['block_index', store_dep],
   ['certificate_users', auth_dep],
   ['certificates', transport_dep],

@@ -27,7 +27,7 @@ simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'faults.cp
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/names.cpp', 'workloads/pub_sub.cpp',
   'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stream.cpp',
   objects: martlet_server.extract_all_objects(recursive: false),
-  link_whole: [simulator_os, delivery_lib, session_lib, shard_lib, jetstream_lib, store_lib],
+  link_whole: [simulator_os, delivery_lib, shard_lib, jetstream_lib, store_lib],
   # The C++ library is linked in, so that its threads, clocks and files are replaced too.
   link_args: ['-static-libstdc++', '-Wl,--wrap=main,@' + simulator_wraps.full_path(),
               '-no-pie', '-Wl,--section-start=hash_seed=0x20000000'],

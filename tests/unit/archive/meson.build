@@ -7,6 +7,6 @@ test('archive', executable('archive_test',
    'sources_state_test.cpp',
    'stream_state_test.cpp',
    'tar_reader_test.cpp'],
-  dependencies: [tests_precompiled_dep, archive_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, archive_dep, extras_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')

@@ -12,6 +12,6 @@ test('config', executable('config_test',
    'transform_test.cpp',
    'tuning_keys_test.cpp',
    'unix_socket_keys_test.cpp'],
-  dependencies: [tests_precompiled_dep, config_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, config_dep, extras_dep, gtest_dep],
   override_options: test_options),
   suite: 'unit', protocol: 'gtest')

@@ -41,7 +41,7 @@ jetstream_test = executable('jetstream_test',
    'work_list_test.cpp'],
   include_directories: include_directories('../store'),
   link_with: test_data_lib,
-  dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, jetstream_dep, extras_dep, gtest_dep],
   override_options: test_options)
 test('jetstream', jetstream_test, suite: ['unit', 'heavy'], protocol: 'gtest')
 test('long-promises', jetstream_test, args: '--gtest_filter=Promises.*',
