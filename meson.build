@@ -59,8 +59,8 @@ endif
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
 one_block = get_option('optimization') == '0' ? [] : ['unity_size=200']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
-  # The same code in 15 % less time: GCC collects its own garbage only above 768 MiB.
-  add_project_arguments('--param=ggc-min-heapsize=786432', language: 'cpp')
+  # The same code in a fifth less time: GCC collects its own garbage only at twice this size, which no block reaches.
+  add_project_arguments('--param=ggc-min-heapsize=1572864', language: 'cpp')
 endif
 
 # As shared libraries these would need the host's libstdc++, or a later glibc than the tarball may ask for.

@@ -153,6 +153,12 @@ show_progress() {
   done
 }
 
+# compiler_jobs CPUS KIB: the largest blocks take 3 GiB each, and ninja would start them all at once.
+compiler_jobs() {
+  local fit=$(($2 / (3 * 1024 * 1024)))
+  echo $((fit < 1 ? 1 : fit < $1 ? fit : $1))
+}
+
 build_release_server() {
   need_packages "${BUILD_PACKAGES[@]}"
   if [ ! -x "$ROOT/build/martlet-server" ]; then
@@ -167,9 +173,11 @@ To add them later, delete the folder build and run this again."
   fi
   if has_apt; then configure_release build "${options[@]}"; else configure_without_apt "${options[@]}"; fi
   local -x GLIBC_TUNABLES=$COMPILER_TUNABLES
+  local jobs
+  jobs=$(compiler_jobs "$(nproc)" "$(awk '/^MemAvailable/ { print $2 }' /proc/meminfo)")
   if [ -t 1 ]; then
-    ninja -C "$ROOT/build" martlet-server >&2
+    ninja -C "$ROOT/build" martlet-server -j "$jobs" >&2
   else
-    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server 2>&1 | show_progress
+    NINJA_STATUS="building: %f of %t steps; " ninja -C "$ROOT/build" martlet-server -j "$jobs" 2>&1 | show_progress
   fi
 }

@@ -116,3 +116,8 @@ def test_the_package_upgrades_in_place_only_what_cannot_freeze(server, tmp_path,
     output("dpkg", "--version")  # or the test is skipped
     output("env", f"PATH={tmp_path}:{os.environ['PATH']}", "sh", "-c", script, "postinst", "configure", "0.2.0")
     assert (tmp_path / "calls").read_text().split() == expected
+
+
+@pytest.mark.parametrize(("cpus", "gib", "jobs"), [(2, 64, 2), (16, 16, 5), (2, 4, 1), (4, 1, 1)])
+def test_the_first_build_fits_the_memory(cpus, gib, jobs):
+    assert output("bash", "-c", f'. "$0" && compiler_jobs {cpus} {gib << 20}', ROOT / "tools/lib.sh") == f"{jobs}\n"
