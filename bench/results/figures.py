@@ -61,8 +61,11 @@ def pick(comparison: Comparison, data: dict[str, Any]) -> list[Figure]:
             if figure is None:
                 raise ValueError(f"{scenario.name}: no figure matches {pattern}")
             servers = figure["servers"]
+            label = figure["label"].removesuffix(" from the intended send time")
+            if any("client-bound" in server.get("verdict_text", "") for server in servers):
+                label += " (client-bound)"
             picked.append(Figure(
-                scenario, pattern == scenario.figures[0], figure["label"].removesuffix(" from the intended send time"),
+                scenario, pattern == scenario.figures[0], label,
                 [quantity(server["median"], figure["unit"]) for server in servers],
                 [ratio_text(ratio_of(servers[0], server)) for server in servers[1:]],
                 ratio_of(servers[0], servers[1], inverse=not figure["higher_is_better"])))

@@ -36,6 +36,11 @@ def test_chart_shows_the_direction(results, higher_is_better, theirs, interval, 
     assert {verdict, "a < b"} <= set(ElementTree.fromstring(results("chart").svg("", picked)).itertext())
 
 
+def test_a_client_bound_rate_is_marked(results):
+    _, (figure,) = compared(results, True, [{"median": 2}, {"median": 1, "verdict_text": "slower; client-bound: ..."}])
+    assert figure.label == "figure (client-bound)"
+
+
 def test_a_ratio_is_the_quotient_of_the_figures_beside_it(results):
     table = results("pages").figure_table(*compared(results, False, [
         {"median": 10}, {"median": 40, "own_ratio": {"low": 3, "estimate": 3.3, "high": 5}}, {"median": 0.12345}]))
