@@ -91,6 +91,7 @@ class Kind:
     replicas: int = 1
     queues: bool = False  # held and dying messages, from 0.2.0 on
     last_chunk_bytes: int = 0  # written just before the end; replicas keep a large one in a payload file
+    offloads: bool = False  # from 0.3.0 on
 
 
 KINDS = {
@@ -108,6 +109,8 @@ KINDS = {
     "cluster-shards": Kind("shards: 3", endings=("killed",), replicas=3, last_chunk_bytes=600_000),
     "queues": Kind(queues=True),
     "cluster-queues": Kind(endings=("killed",), replicas=3, queues=True),
+    "cluster-parallel": Kind("parallel_writes: true", endings=("killed",), replicas=3),
+    "offloaded": Kind('offload { url: "file://ROOT/bucket" }', offloads=True),
 }
 
 
@@ -122,6 +125,7 @@ class Writer(StoreClient):
 
 def config_for(user, root, jetstream):
     """The global account has JetStream only where there are no others."""
+    jetstream = jetstream.replace("ROOT", str(root))
     return f'jetstream {{ store_dir: "{root}"\n{jetstream} }}' + (NO_ACCOUNTS if user == "global" else ACCOUNTS)
 
 
@@ -189,6 +193,17 @@ def write_streams(client, kind):
             client.put("BACKLOG.a", str(i))
     if kind.queues:
         write_queue(client)
+    if kind.offloads:
+        write_offloaded(client)
+
+
+def write_offloaded(client):
+    client.add_stream("OLD", metadata={"martlet.offload_after": "1s"})
+    client.add_consumer("OLD", "replay", ack_wait=CENTURY)
+    for i in range(26):
+        client.put(f"OLD.{i % 3}", chr(65 + i) * 50_000)
+    wait_for(lambda: client.api("STREAM.INFO.OLD")["martlet_offload"]["local_bytes"] < 200_000, "offloaded blocks")
+    client.api("STREAM.MSG.DELETE.OLD", seq=5, no_erase=True)
 
 
 def write_queue(client):
@@ -299,6 +314,8 @@ def write_single(program, kind, ending, root, copy):
             end([server], how)
 
     contents, deliveries = {}, {}
+    if kind.offloads:
+        (root / "bucket").mkdir(parents=True)
     for user in ("global", "b"):
         with running(user) as (_, client):
             write_small(client, user)

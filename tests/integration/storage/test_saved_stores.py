@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 import checkout
+import save_store
 from harness import expect_delivery, wait_for
 from save_store import BACKLOG, MEMBERS, SAVED, USERS, cluster_in, config_for, end, lead_all_on, next_deliveries
 from store_client import StoreClient, stable
@@ -212,3 +213,17 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
         check_contents(cluster.members[0].port, "a", contents)
         if "queues" in name:
             check_queue(cluster.members[0].port)
+
+
+@pytest.mark.parametrize(("kind", "ending", "number"), [
+    ("cluster-parallel", "killed", 8), ("offloaded", "stopped", 9), ("offloaded", "killed", 9)])
+def test_formats_that_no_release_has_saved_yet(server, server_command, tmp_path, monkeypatch, kind, ending, number):
+    name, root = f"next-{kind}-{ending}", tmp_path / "opened"
+    save_store.save(server_command[0], save_store.KINDS[kind], ending, tmp_path / f"{name}.tar.xz")
+    monkeypatch.setitem(FORMATS, name, number)
+    monkeypatch.setitem(globals(), "SAVED", tmp_path)
+    root.mkdir()
+    if "cluster" in kind:
+        test_saved_cluster(server_command, root, name, power_cut=False)
+    else:
+        test_saved_store(server, root, name, power_cut=False)
