@@ -21,7 +21,11 @@ void AddUnreplicatedReason(std::string text, std::vector<metrics::Diagnosis>& ou
 void StopCheck::Add(const VotingGroup& group) {
   const size_t quorum = group.voters / 2 + 1;
   const std::string subject = "The " + group.label;
-  if (group.voters - 1 < quorum) {
+  if (group.voters < 3 && group.assigned >= 3) {
+    if (++without_quorum_ > kListedMax) return;
+    AddQuorumReason(subject + " needs this server until its new replicas have caught up.",
+                    reasons_);
+  } else if (group.voters - 1 < quorum) {
     if (++unreplicated_ > kListedMax) return;
     AddUnreplicatedReason(
         subject + (group.voters > 1

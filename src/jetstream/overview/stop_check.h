@@ -15,6 +15,7 @@ struct VotingGroup {
   std::vector<std::string> absences =
       {};  // of the other voters that cannot be counted on: "n2 is offline"
   bool in_memory = false;
+  size_t assigned = 0;  // the servers that are to vote, with those that still copy
 };
 
 /// Collects the reasons against stopping. Those of the kind `quorum` pass when the other servers

@@ -142,12 +142,16 @@ bool CheckGroups(Cluster& cluster, const Questions::Answers& answers, StopCheck&
     return one.assignment->key < other.assignment->key;
   });
   const Absences absences(cluster, answers);
+  size_t members = 0;
+  for (const auto& [id, server] : cluster.state().servers()) members += server.removed_ns == 0;
   CheckGroup(cluster, absences, cluster.meta().group().applied().members.voters, 0,
-             {.label = "meta group, which creates and changes streams,"}, check);
+             {.label = "meta group, which creates and changes streams,", .assigned = members},
+             check);
   for (const auto& [stream, voters] : groups) {
     CheckGroup(cluster, absences, voters, stream->group,
                {.label = StreamLabel(stream->key.account, stream->key.name),
-                .in_memory = stream->in_memory()},
+                .in_memory = stream->in_memory(),
+                .assigned = stream->peers.size()},
                check);
   }
   return has_all;
@@ -190,16 +194,21 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
     const Assignment& stream = *streams[i];
     const std::vector<MemberId>& voters = stream.voters.empty() ? stream.first : stream.voters;
     std::string away;
+    bool is_replaced = false;
     for (const MemberId member : voters) {
       if (cluster.servers().IsOnline(raft::ServerOf(member))) continue;
       away += (away.empty() ? "" : ", ") + ServerName(cluster, raft::ServerOf(member));
+      is_replaced |= cluster.state().FindServer(raft::ServerOf(member)) == nullptr;
     }
-    out.push_back({"stream_unavailable", Severity::kError,
-                   "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
-                       (voters.size() == 1 ? "its only copy is on " + away + "."
-                                           : "it has no majority without " + away + "."),
-                   "Start " + away + " with its store, or restore the stream from a backup.",
-                   stream.key.account, stream.key.name});
+    out.push_back(
+        {"stream_unavailable", Severity::kError,
+         "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
+             (voters.size() == 1 ? "its only copy is on " + away + "."
+                                 : "it has no majority without " + away + "."),
+         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one"
+                      : "Start " + away + " with its store") +
+             ", or restore the stream from a backup.",
+         stream.key.account, stream.key.name});
   }
   if (streams.size() > kNamedMax) {
     out.push_back(

@@ -30,6 +30,19 @@ TEST(StopCheck, AMajorityMustBeLeftWithoutThisServer) {
   EXPECT_EQ(StopVerdict(5, 2), "quorum");
 }
 
+TEST(StopCheck, WaitingHelpsWhileAThirdReplicaJoins) {
+  const auto verdict = [](size_t voters, size_t assigned) {
+    StopCheck check;
+    check.Add({.label = "stream S", .voters = voters, .assigned = assigned});
+    const auto reasons = check.Finish();
+    return reasons.empty() ? "yes" : std::string(reasons.front().kind);
+  };
+  EXPECT_EQ(verdict(1, 3), "quorum");
+  EXPECT_EQ(verdict(2, 3), "quorum");
+  EXPECT_EQ(verdict(1, 2), "unreplicated");
+  EXPECT_EQ(verdict(3, 5), "yes");
+}
+
 TEST(StopCheck, ManyReasonsOfOneKindHideNoneOfTheOther) {
   StopCheck check;
   for (int i = 0; i < 1000; ++i) check.Add({.label = "stream R"});
