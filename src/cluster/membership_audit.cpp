@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <martlet/version.h>
+
 #include "base/hash.h"
 
 namespace martlet::cluster {
@@ -16,6 +18,16 @@ constexpr uint64_t kSeldom = 32;
 
 bool IsTimeToTell(uint64_t checks) {
   return checks < kSeldom ? (checks & (checks - 1)) == 0 : checks % kSeldom == 0;
+}
+
+// An upgrade in place keeps the routes, so the version of their first INFO goes out of date.
+// Checks have none before 0.3.0.
+void UpdateVersion(const std::string& told, std::string& known) {
+  if (!told.empty()) {
+    known = told;
+  } else if (!known.empty() && !known.starts_with("0.1.")) {
+    known = "0.2.0";
+  }
 }
 
 }  // namespace
@@ -44,13 +56,14 @@ void MembershipAudit::TellSum(const std::string& peer_id) {
   Begin(*link);
   std::string line;
   proto::WriteMembersCheck(static_cast<int64_t>(core_.peers().known() + 1),
-                           base::Hexadecimal(Sum()), line);
+                           base::Hexadecimal(Sum()), kVersion, line);
   core_.SendTo(*link, std::move(line));
 }
 
 void MembershipAudit::OnSum(const Link& link, const proto::RouteInfo& info) {
-  const Peer* peer = core_.peers().Find(link.peer_id);
+  Peer* peer = core_.peers().Find(link.peer_id);
   if (peer == nullptr || !peer->known()) return;
+  UpdateVersion(info.martlet_version, peer->info.martlet_version);
   Findings& findings = findings_[link.peer_id];
   if (core_.now_ms() < findings.next_check_ms) return;
   findings.next_check_ms = core_.now_ms() + kCheckAtLeastMs;

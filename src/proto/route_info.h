@@ -160,7 +160,8 @@ void WriteGossip(const RouteInfo& info, std::string& out);
 absl::StatusOr<RouteInfo> ReadRouteInfo(std::string_view text);
 
 /// Appends the INFO line that checks the known members of the cluster. ReadRouteInfo() reads it.
-void WriteMembersCheck(int64_t members, std::string_view sum, std::string& out);
+void WriteMembersCheck(int64_t members, std::string_view sum, std::string_view version,
+                       std::string& out);
 /// Appends the INFO line that announces a change of compression. ReadRouteInfo() reads it.
 void WriteCompressionChange(std::string_view mode, bool compresses, bool asks, std::string& out);
 /// Appends the INFO line with `martlet_streams`. ReadRouteInfo() reads it.

@@ -30,7 +30,7 @@ void CheckInfo(std::string_view text) {
     return;
   }
   std::string line;
-  WriteMembersCheck(info->martlet_members, info->martlet_sum, line);
+  WriteMembersCheck(info->martlet_members, info->martlet_sum, info->martlet_version, line);
   const auto check = ReadRouteInfo(Argument(line));
   CHECK(check.ok());
   CHECK(check->martlet_members == std::exchange(info->martlet_members, 0));

@@ -291,7 +291,7 @@ TEST(InterestCheck, IsAnInfoOfItsOwn) {
 
 TEST(MembersCheck, IsAnInfoOfItsOwn) {
   std::string line;
-  WriteMembersCheck(3, "00000000000000ff", line);
+  WriteMembersCheck(3, "00000000000000ff", "", line);
   EXPECT_EQ(line, "INFO {\"martlet_members\":3,\"martlet_sum\":\"00000000000000ff\"}\r\n");
   RouteInfo check;
   check.martlet_members = 3;
