@@ -89,6 +89,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The {{ $labels.storage }} store of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"}
+      - alert: MartletReloadFailed
+        expr: martlet_config_last_reload_successful == 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has refused its configuration, and keeps the earlier users and certificates"}
       - alert: MartletCertificateExpires
         expr: martlet_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/net_address.h"
 #include "cluster/dialing.h"
 #include "cluster/route_url.h"
 
@@ -152,6 +153,13 @@ void Dialer::LookAgain(Loops::iterator at, uint64_t now_ms) {
 bool Dialer::LeadsHere(const base::Url& url) const {
   const auto at = loops_.find(Key(url, ""));
   return at != loops_.end() && at->second.leads_here;
+}
+
+bool Dialer::IsOwnRoute(const base::Url& url) const {
+  const std::optional<uint16_t> port = PortOf(url);
+  // Another server may have the same port on another address of this host.
+  const bool listens = base::IsWildcardHost(settings_.host) || settings_.host == url.hostname();
+  return LeadsHere(url) || (port && listens && IsOwn({.ip = url.hostname(), .port = *port}));
 }
 
 bool Dialer::IsOwn(const Endpoint& address) const {

@@ -93,6 +93,8 @@ class Dialer {
   bool HasAddress(const base::Url& url, const std::string& ip) const;
   /// Whether the last look-up of a configured route found only addresses of this server.
   bool LeadsHere(const base::Url& url) const;
+  /// The same, or it has such an address instead of a name.
+  bool IsOwnRoute(const base::Url& url) const;
   bool IsOwn(const Endpoint& address) const;
   bool IsDialing(const base::Url& url, const std::string& account) const {
     return loops_.contains(Key(url, account));

@@ -90,6 +90,10 @@ uint64_t Mesh::member_differences() const { return state_->audit().differences()
 
 StreamHostView Mesh::stream_host() const { return state_->stream_host().view(); }
 
+bool Mesh::IsOwnRoute(const base::Url& route) const {
+  return state_->core().dialer().IsOwnRoute(route);
+}
+
 std::vector<MemberView> Mesh::Members(uint64_t now_ms) const {
   return state_->failures().Members(now_ms);
 }

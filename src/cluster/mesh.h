@@ -97,6 +97,8 @@ class Mesh {
   std::vector<LinkView> Registered() const;
   /// The servers that are connected or should be, without this one.
   std::vector<MemberView> Members(uint64_t now_ms) const;
+  /// Whether a configured route is known to lead to this server.
+  bool IsOwnRoute(const base::Url& route) const;
 
  private:
   class State;

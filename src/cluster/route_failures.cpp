@@ -115,7 +115,8 @@ std::vector<MemberView> RouteFailures::Members(uint64_t now_ms) const {
   }
   for (const bool configured : {true, false}) {
     for (const auto& [address, entry] : entries_) {
-      if (entry.error.empty() || IsOutdated(entry, now_ms) || core_.dialer().LeadsHere(entry.url) ||
+      if (entry.error.empty() || IsOutdated(entry, now_ms) ||
+          core_.dialer().IsOwnRoute(entry.url) ||
           core_.dialer().IsConfigured(entry.url) != configured) {
         continue;
       }

@@ -98,6 +98,7 @@ void ControlShard::FinishReload() {
 
 void ControlShard::ReportReload(const absl::Status& result) {
   last_reload_.error = std::string(result.message());
+  inquiries_->ShowReload(!result.ok());
   PublishState();
   notifier_.Send(std::string(kServing) + (result.ok() ? "" : "; the last reload failed"));
   if (!stopping_) system_desk_->OnReloadEnds(result);

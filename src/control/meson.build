@@ -15,6 +15,7 @@ control_sources = files(
   'lame_duck.cpp',
   'monitoring/account_events.cpp',
   'monitoring/answer_encoding.cpp',
+  'monitoring/credential_checks.cpp',
   'monitoring/inquiries.cpp',
   'monitoring/monitor_connection.cpp',
   'monitoring/monitor_port.cpp',

@@ -90,11 +90,16 @@ std::string FixOfRoute(const std::string& error) {
   if (says("refused")) return "Start that server, or correct the address in cluster.routes.";
   if (says("lookup")) return "Correct the host name in cluster.routes, or its DNS record.";
   if (says("Authorization") || says("Authentication"))
-    return "Give the URL in cluster.routes the user and password of that server's cluster block.";
+    return "Give the URL in cluster.routes the user and password of that server's cluster block. "
+           "With verify_and_map, the certificate must name that user.";
   if (says("luster name") || says("Cluster Name")) return "Give all servers the same cluster.name.";
   if (says("erver name") || says("Server Name")) return "Give each server its own server_name.";
   if (says("TLS"))
     return "Check cluster.tls on both servers: each must trust the certificate of the other.";
+  // In TLS 1.3 the dialing side hears of a refused certificate only after its handshake.
+  if (says("Read Error"))
+    return "Read the logs of both servers. With TLS, that one may have refused this one's "
+           "certificate.";
   if (says("that port is for")) return "Use the cluster port of that server in cluster.routes.";
   return "Check that the server runs, and that no firewall blocks its cluster port.";
 }
@@ -174,13 +179,24 @@ void DiagnoseMesh(const std::vector<PeerSum>& peers, const std::string& name,
 
 void DiagnoseServer(const ServerSnapshot& server, Diagnoses& out) {
   constexpr int64_t kSoonNs = int64_t{14} * 86'400 * 1'000'000'000;
-  for (const auto& [port, ns] : server.certificates()) {
-    if (ns == 0 || ns - server.now_ns > kSoonNs) continue;
+  for (const auto& [port, ns, is_first] : server.certificates) {
+    if (ns - server.now_ns > kSoonNs) continue;
     const bool has_ended = ns <= server.now_ns;
-    out.push_back({"certificate", has_ended ? Severity::kError : Severity::kWarning,
-                   "The certificate of the " + std::string(port) + " port " +
-                       (has_ended ? "expired" : "expires") + " at " + SecondText(ns) + ".",
-                   "Replace its files and reload the configuration."});
+    out.push_back(
+        {"certificate", has_ended ? Severity::kError : Severity::kWarning,
+         (is_first ? "The certificate of the " : "An authority or further certificate of the ") +
+             std::string(port) + " port " + (has_ended ? "expired" : "expires") + " at " +
+             SecondText(ns) + ".",
+         "Replace its files and reload the configuration."});
+  }
+  if (server.cluster && server.cluster->diagnose_credentials)
+    server.cluster->diagnose_credentials(out);
+  // Without the reason, which can quote a secret of the file.
+  if (server.reload_failed) {
+    out.push_back({"reload", Severity::kWarning,
+                   "The last reload was refused. The earlier users, certificates and other "
+                   "settings still apply.",
+                   "The log has the reason. Correct the configuration and reload."});
   }
   if (server.streams.disk_error != 0) {
     out.push_back(

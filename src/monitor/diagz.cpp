@@ -109,7 +109,11 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
                      const ServerSnapshot& server) {
   const std::string software = std::string("Martlet ") + kVersion;
   const StreamAnswer* const streams = server.stream_details;
-  Diagnoses diagnoses = streams != nullptr ? streams->diagnoses : Diagnoses();
+  // Routes come first: without them, healthy streams seem to need a rescue.
+  Diagnoses diagnoses;
+  DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
+  if (streams != nullptr)
+    diagnoses.insert(diagnoses.end(), streams->diagnoses.begin(), streams->diagnoses.end());
   Diagnoses stop_reasons = streams != nullptr ? streams->stop_reasons : Diagnoses();
   if (streams == nullptr && server.options.jetstream.enabled) {
     const metrics::Diagnosis stalled = {
@@ -119,7 +123,6 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
     stop_reasons.push_back(stalled);
   }
   DiagnoseServer(server, diagnoses);
-  DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
   const std::vector<ClusterLinks> clusters = ByCluster(summary.gateways, server);
   DiagnoseGateways(clusters, server, diagnoses);
   DiagnoseRemotes(remotes, diagnoses);

@@ -40,15 +40,16 @@ void WriteProcess(const ServerSnapshot& server, metrics::Exposition& out) {
   out.Single({"martlet_config_load_timestamp_seconds",
               "When the configuration was last loaded, since 1970."},
              UnixSeconds(server.config_loaded_ns));
+  out.Single({"martlet_config_last_reload_successful", "0 if the last reload was refused."},
+             !server.reload_failed);
   out.Single({"martlet_connections_limit", "max_connections."}, server.options.max_connections);
   out.Single({"martlet_output_queue_bytes", "Memory of output that connections have yet to take."},
              server.pending_bytes);
   out.Single({"martlet_output_queue_limit_bytes", "max_pending_total."}, server.pending_bytes_max);
   out.Family({"martlet_certificate_expiry_timestamp_seconds",
-              "When the certificate of a port ends, since 1970."});
-  for (const auto& [port, ns] : server.certificates()) {
-    if (ns != 0) out.Sample(Labels().With("port", port), UnixSeconds(ns));
-  }
+              "When a certificate of a port ends, or its authority, since 1970."});
+  for (const CertificateExpiry& one : server.certificates)
+    out.Sample(Labels().With("port", one.port), UnixSeconds(one.unix_ns));
 }
 
 void WriteAccounts(const MetricsInput& in, metrics::Exposition& out) {

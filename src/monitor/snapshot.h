@@ -1,7 +1,6 @@
 // The monitor's data about the server: counters, and pieces with data from shards.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -175,6 +174,14 @@ struct ClusterSnapshot {
   std::string streams_elsewhere;      // the other server that has them
   bool streams_replicated = false;    // this server is a member
   std::string streams_conflict = {};  // how the servers disagree; empty: they do not
+  // It verifies signatures, so only the page that needs it calls it.
+  std::function<void(std::vector<metrics::Diagnosis>&)> diagnose_credentials = {};
+};
+
+struct CertificateExpiry {
+  std::string_view port;
+  int64_t unix_ns = 0;
+  bool is_first = true;  // false: of another of its `certs`, or of an authority
 };
 
 /// One of `leafnodes.remotes` that is not disabled.
@@ -326,20 +333,14 @@ struct ServerSnapshot {
   bool over_nats = false;  // the answer is for the system account, not for the monitoring port
   std::optional<GatewaySnapshot> gateway = {};  // none: the server has no gateways
   int64_t gateway_tls_not_after_ns = 0;
+  std::span<const CertificateExpiry> certificates = {};
+  bool reload_failed = false;  // the last one
   /// For the event STATSZ, by which nats-servers in other clusters find the members of their meta
   /// group. They would wait for this server, and also if they took it for one of another domain.
   bool hides_jetstream = false;
 
   /// Empty: it has neither routes nor gateways.
   std::string_view cluster_name() const { return cluster ? cluster->name : options.gateway.name; }
-  std::array<std::pair<std::string_view, int64_t>, 6> certificates() const {
-    return {{{"client", tls_not_after_ns},
-             {"websocket", websocket_tls_not_after_ns},
-             {"cluster", route_tls_not_after_ns},
-             {"gateway", gateway_tls_not_after_ns},
-             {"leafnodes", leaf_tls_not_after_ns},
-             {"mqtt", mqtt_tls_not_after_ns}}};
-  }
   json::Writer::Layout layout() const {
     return over_nats ? json::Writer::Layout::kCompact : json::Writer::Layout::kIndented;
   }

@@ -230,7 +230,11 @@ ChainResult VerifyChain(X509_STORE_CTX* lookup, std::span<const std::string> hos
   if (!hosts.empty() && std::ranges::none_of(hosts, matches)) {
     return Rejected(HostError(leaf, hosts.front()), X509_V_ERR_HOSTNAME_MISMATCH);
   }
-  return PathSearch(lookup, hosts.empty() ? XKU_SSL_CLIENT : XKU_SSL_SERVER, now).Run();
+  return FindPath(lookup, hosts.empty() ? XKU_SSL_CLIENT : XKU_SSL_SERVER, now);
+}
+
+ChainResult FindPath(X509_STORE_CTX* lookup, uint32_t usage, int64_t now) {
+  return PathSearch(lookup, usage, now).Run();
 }
 
 }  // namespace martlet::transport

@@ -25,4 +25,8 @@ struct ChainResult {
 /// certificate with the subject of its issuer for self-signed.
 ChainResult VerifyChain(X509_STORE_CTX* lookup, std::span<const std::string> hosts, int64_t now);
 
+/// Only that search, without the checks of the first certificate's name and format. `usage` is
+/// XKU_SSL_CLIENT or XKU_SSL_SERVER.
+ChainResult FindPath(X509_STORE_CTX* lookup, uint32_t usage, int64_t now);
+
 }  // namespace martlet::transport

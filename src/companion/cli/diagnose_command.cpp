@@ -177,6 +177,11 @@ absl::StatusOr<int> CanStop(const DiagnoseFlags& flags, const ConnectionFlags& c
   const int status = StopStatus(*diagz, flags);
   Print(diagz->server + (status == 0 ? " can stop now.\n" : " cannot stop now.\n"));
   PrintSentences(diagz->stop_reasons);
+  // With these it may not come back.
+  std::erase_if(diagz->diagnoses, [](const Sentence& one) {
+    return one.kind != "route_credentials" && one.kind != "reload";
+  });
+  PrintSentences(diagz->diagnoses);
   return status;
 }
 

@@ -10,6 +10,7 @@
 #include "base/advertised_address.h"
 #include "base/check.h"
 #include "base/cpus.h"
+#include "control/monitoring/credential_checks.h"
 #include "control/monitoring/shard_metrics.h"
 #include "delivery/work.h"
 #include "monitor/statsz.h"
@@ -31,7 +32,7 @@ template <class... Cases>
 Overloaded(Cases...) -> Overloaded<Cases...>;
 
 int64_t NotAfter(const session::TlsPointer& tls) {
-  return tls == nullptr ? 0 : tls->not_after() * 1'000'000'000;
+  return tls == nullptr ? 0 : CertificateNanoseconds(tls->not_after());
 }
 
 double LeafAuthSeconds(const session::ServerSettings& settings) {
@@ -82,6 +83,7 @@ void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string 
   if (limits.max_store_bytes >= 0) jetstream_.max_store_bytes = limits.max_store_bytes;
   config_digest_ = std::move(digest);
   config_loaded_ns_ = loop_.Now();
+  certificates_ = CertificateExpiries(settings.listeners, unix_times_.Of(config_loaded_ns_));
 }
 
 void Inquiries::Ask(Asker& asker, const http::Request& request) {
@@ -470,6 +472,10 @@ monitor::ServerSnapshot Inquiries::Look() {
                .streams_elsewhere = std::move(streams.elsewhere),
                .streams_replicated = streams.member,
                .streams_conflict = std::move(streams.conflict)};
+    cluster->diagnose_credentials = [this](std::vector<metrics::Diagnosis>& out) {
+      DiagnoseRouteCredentials(cluster_->mesh(), cluster_->settings(),
+                               settings_->listeners.route_tls, unix_times_.Of(loop_.Now()), out);
+    };
   }
   return {
       .options = settings_->options,
@@ -504,7 +510,9 @@ monitor::ServerSnapshot Inquiries::Look() {
       .unresolved_accounts = unresolved_,
       .tuning = LookAtTuning(shared_),
       .gateway = LookAtGateways(),
-      .gateway_tls_not_after_ns = NotAfter(settings_->listeners.gateway_tls)};
+      .gateway_tls_not_after_ns = NotAfter(settings_->listeners.gateway_tls),
+      .certificates = certificates_,
+      .reload_failed = reload_failed_};
 }
 
 }  // namespace martlet::control

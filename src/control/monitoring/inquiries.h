@@ -82,6 +82,7 @@ class Inquiries {
   void ShowSettings(const session::ServerSettings& settings) { settings_ = &settings; }
   /// The same after the configuration was read. `digest` identifies the file; empty: no file.
   void ShowConfig(const session::ServerSettings& settings, std::string digest);
+  void ShowReload(bool has_failed) { reload_failed_ = has_failed; }
   const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
   void ShowCluster(const ClusterPort& cluster) { cluster_ = &cluster; }
@@ -151,6 +152,8 @@ class Inquiries {
   const GatewayPort* gateways_ = nullptr;  // null: there is no block `gateway`
   const monitor::UnresolvedNames* unresolved_ = nullptr;
   std::function<std::vector<monitor::RemoteState>()> remotes_;
+  std::vector<monitor::CertificateExpiry> certificates_;
+  bool reload_failed_ = false;
   std::string config_digest_;
   base::UnixTimes unix_times_;
   uint64_t config_loaded_ns_;  // on the monotonic clock
