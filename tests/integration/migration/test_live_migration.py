@@ -40,7 +40,7 @@ class Client(RoamingClient):
 
     def make(self, name, **config):
         # nats-server has a leader before that knows all its peers.
-        wait_for(lambda: "peer offline" not in str(self.try_add_stream(name, self.replicas, **config)), "all peers")
+        wait_for(lambda: "no suitable peers" not in str(self.try_add_stream(name, self.replicas, **config)), "peers")
         self.add_stream(name, self.replicas, **config)
 
     def names(self):
