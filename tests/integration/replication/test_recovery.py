@@ -182,6 +182,8 @@ def test_one_of_two_replicas_goes_on_when_the_lost_one_is_removed(new_cluster, r
     lost.kill()
     wait_for(lambda: any(one.get("offline") for one in cluster.meta_leader().json("/jsz")["meta_cluster"]["replicas"]),
              "it is missed")
+    # A removal that crosses the election gets 10008, because the lost leader may have performed it.
+    assert app.api("STREAM.NAMES")["streams"] == ["S"]
     (cluster.system if removal == "SERVER.REMOVE" else app).change(removal, peer=lost.name)
     assert set(cluster.peers("S")) == set(cluster.others(lost))
     sent |= app.fill("S", 1)
