@@ -104,10 +104,10 @@ class Run {
         CHECK(first >= 0);
         Check(op);
         transcript_.Add(op);
-        if (takes_runs) TakeRuns(op);
         if (op.kind == OpKind::kConnect && settings_.connect_turns_headers) {
           limits_.headers = !limits_.headers;
         }
+        if (takes_runs) TakeRuns(op);
         return true;
       case ClientParser::Result::kNeedMore:
         return false;
