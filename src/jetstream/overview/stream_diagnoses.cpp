@@ -175,7 +175,8 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
       out.push_back(
           {"member_offline", Severity::kError,
            "Server " + server.name + " is a member of the JetStream cluster and is offline.",
-           "Start it. Only if it is gone for good, with the streams that it alone has, "
+           "Start it or, if it runs, check the routes to it. Only if it is gone for good, with the "
+           "streams that it alone has, "
            "run: nats server cluster peer-remove " +
                server.name});
     } else if (status != nullptr && status->tick_ms >= 3 * raft::Node::kTickMs) {
@@ -205,16 +206,18 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
          "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
              (voters.size() == 1 ? "its only copy is on " + away + "."
                                  : "it has no majority without " + away + "."),
-         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one"
-                      : "Start " + away + " with its store") +
-             ", or restore the stream from a backup.",
+         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
+                      : "Start " + away +
+                            " with its store or, if it runs, check the routes to it. Only if the "
+                            "store is lost,") +
+             " restore the stream from a backup.",
          stream.key.account, stream.key.name});
   }
   if (streams.size() > kNamedMax) {
     out.push_back(
         {"stream_unavailable", Severity::kError,
          "More streams are unavailable: " + std::to_string(streams.size() - kNamedMax) + ".",
-         "Start the servers that are offline."});
+         "Start the servers that are offline or, if they run, check the routes to them."});
   }
 }
 

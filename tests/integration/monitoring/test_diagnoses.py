@@ -151,7 +151,7 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     cluster.wait_until_healthy()
     assert run(martlet, "can-stop", first, "--wait", "30s") == (0, "n1 can stop now.\n")
     third.kill()
-    wait_for_diagnosis(first, "member_offline", "Server n3")
+    assert "check the routes" in wait_for_diagnosis(first, "member_offline", "Server n3")["fix"]
     assert [run(martlet, "can-stop", one)[0] for one in (first, second)] == [2, 2]
 
     def names_only_the_third(one):
