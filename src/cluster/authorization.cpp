@@ -8,6 +8,12 @@ namespace martlet::cluster {
 
 using base::SameSecret;
 
+bool IsPlainPassword(const Settings& settings, const std::string& password) {
+  const bool is_alternate =
+      !settings.alternate_password.empty() && SameSecret(password, settings.alternate_password);
+  return SameSecret(password, settings.password) || is_alternate;
+}
+
 bool Authorization::Check(Link& link) {
   const Settings& settings = core_.settings();
   TlsOptions tls;
@@ -24,12 +30,8 @@ bool Authorization::Check(Link& link) {
   }
   if (settings.user.empty()) return Decide(link, true);
   const bool user_is_right = SameSecret(link.user, settings.user);
-  if (!settings.password_is_hashed) {
-    const bool is_alternate = !settings.alternate_password.empty() &&
-                              SameSecret(link.password, settings.alternate_password);
-    return Decide(link,
-                  (SameSecret(link.password, settings.password) || is_alternate) && user_is_right);
-  }
+  if (!settings.password_is_hashed)
+    return Decide(link, IsPlainPassword(settings, link.password) && user_is_right);
   if (!user_is_right) return Decide(link, false);
   link.check = ++checks_;
   core_.Do(CheckPassword{.link = link.id,

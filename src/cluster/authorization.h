@@ -11,6 +11,9 @@
 
 namespace martlet::cluster {
 
+/// Whether it is the password or the alternate one. REQUIRES: they are not hashed.
+bool IsPlainPassword(const Settings& settings, const std::string& password);
+
 /// Source: reference isRouterAuthorized.
 class Authorization {
  public:

@@ -4,6 +4,8 @@
 #include <optional>
 #include <tuple>
 
+#include "base/net_address.h"
+
 namespace martlet::cluster {
 namespace {
 
@@ -42,6 +44,15 @@ bool LeadsTo(const base::Url& url, const proto::RouteInfo& info) {
   std::string two = one;
   if (const auto told = base::ParseUrl(info.ip)) two = JoinHostPort(told->hostname(), info.port);
   return SameIgnoringCase(url.host, one) || SameIgnoringCase(url.host, two);
+}
+
+std::vector<std::string> AcceptedHosts(const std::string& dialed,
+                                       const std::vector<base::Url>& routes) {
+  if (!base::IsIpAddress(dialed)) return {dialed};
+  for (const base::Url& route : routes) {
+    if (!base::IsIpAddress(route.hostname())) return {route.hostname(), dialed};
+  }
+  return {dialed};
 }
 
 }  // namespace martlet::cluster

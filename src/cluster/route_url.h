@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/url.h"
 #include "proto/route_info.h"
@@ -21,5 +22,11 @@ bool SameUrl(const base::Url& a, const base::Url& b);
 
 /// Whether `url` is one of the addresses that `info` has for its server. The user is ignored.
 bool LeadsTo(const base::Url& url, const proto::RouteInfo& info);
+
+/// The certificate of a dialed server must be valid for one of these. Gossip tells addresses, but
+/// certificates are often valid for names only: then the first name in `routes` counts. The
+/// reference tries that name, and the address after a mismatch.
+std::vector<std::string> AcceptedHosts(const std::string& dialed,
+                                       const std::vector<base::Url>& routes);
 
 }  // namespace martlet::cluster

@@ -4,7 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/net_address.h"
+#include "cluster/authorization.h"
+#include "cluster/route_url.h"
 #include "transport/own_certificates.h"
 
 namespace martlet::control {
@@ -12,16 +13,13 @@ namespace {
 
 constexpr int64_t kSecondNs = 1'000'000'000;
 
-// Who dials an address also accepts a name from its routes. Empty: the server is not in its routes.
+// Empty: the server is not in its routes.
 std::vector<std::string> OwnHosts(const cluster::Mesh& mesh, const std::vector<base::Url>& routes) {
   std::vector<std::string> hosts;
-  bool has_address = false;
   for (const base::Url& route : routes) {
-    if (mesh.IsOwnRoute(route))
-      has_address |= base::IsIpAddress(hosts.emplace_back(route.hostname()));
-  }
-  for (const base::Url& route : routes) {
-    if (has_address && !base::IsIpAddress(route.hostname())) hosts.push_back(route.hostname());
+    if (!mesh.IsOwnRoute(route)) continue;
+    for (const std::string& host : cluster::AcceptedHosts(route.hostname(), routes))
+      hosts.push_back(host);
   }
   return hosts;
 }
@@ -31,10 +29,8 @@ bool RefusesOwnLogins(const cluster::Settings& settings) {
   if (settings.user.empty() || settings.maps_certificates || settings.checks_known_urls)
     return false;
   for (const base::Url& route : settings.routes) {
-    const bool is_alternate =
-        !route.password.empty() && route.password == settings.alternate_password;
     if (route.user == settings.user &&
-        (settings.password_is_hashed || route.password == settings.password || is_alternate))
+        (settings.password_is_hashed || cluster::IsPlainPassword(settings, route.password)))
       return false;
   }
   return !settings.routes.empty();

@@ -6,23 +6,20 @@
 #include <utility>
 #include <vector>
 
-#include "base/net_address.h"
 #include "base/url.h"
+#include "cluster/route_url.h"
 #include "shard/shard.h"
 #include "shard/stream/raft_peers.h"
 
 namespace martlet::shard {
 namespace {
 
-// Gossip tells addresses, but certificates are often valid for names only: then the first
-// configured name counts. The reference tries that name, and the address after a mismatch.
 std::vector<std::string> AcceptedHosts(const std::string& dialed, const Options& options) {
-  if (!base::IsIpAddress(dialed)) return {dialed};
+  std::vector<base::Url> routes;
   for (const std::string& route : options.cluster.routes) {
-    const auto url = base::ParseUrl(route);
-    if (url && !base::IsIpAddress(url->hostname())) return {url->hostname(), dialed};
+    if (auto url = base::ParseUrl(route)) routes.push_back(*std::move(url));
   }
-  return {dialed};
+  return cluster::AcceptedHosts(dialed, routes);
 }
 
 }  // namespace

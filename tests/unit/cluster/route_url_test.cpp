@@ -27,5 +27,13 @@ TEST(RouteUrl, LeadsToTheHostOrTheAddressThatIsTold) {
   EXPECT_FALSE(LeadsTo(Route("nats://10.0.0.2:6223"), info));
 }
 
+TEST(RouteUrl, OnlyTheFirstNameStandsInForAnAddress) {
+  using Hosts = std::vector<std::string>;
+  const std::vector routes = {Route("nats://10.0.0.1:1"), Route("nats://a:1"), Route("nats://b:1")};
+  EXPECT_EQ(AcceptedHosts("10.0.0.2", routes), (Hosts{"a", "10.0.0.2"}));
+  EXPECT_EQ(AcceptedHosts("10.0.0.2", {routes[0]}), Hosts{"10.0.0.2"});
+  EXPECT_EQ(AcceptedHosts("b", routes), Hosts{"b"});
+}
+
 }  // namespace
 }  // namespace martlet::cluster
