@@ -139,13 +139,18 @@ configure_release() {
 
 # show_progress: reduces ninja's steps to a line every ten seconds, also while one step takes a minute.
 show_progress() {
-  local line steps="building: first steps" begin=$SECONDS shown=$SECONDS
-  while IFS= read -r -t 2 line || [ $? -gt 128 ]; do
-    case $line in
-      building:*) steps=${line%%;*} ;;
-      '' | 'ninja: Entering directory'* | 'ninja: no work to do'*) ;;
-      *) say "$line" ;;
-    esac
+  local part line="" status steps="building: first steps" begin=$SECONDS shown=$SECONDS
+  while status=0 && IFS= read -r -t 2 part || ((status = $?, status > 128)); do
+    # A timeout can come in the middle of a line.
+    line+=$part
+    if ((status == 0)); then
+      case $line in
+        building:*) steps=${line%%;*} ;;
+        '' | 'ninja: Entering directory'* | 'ninja: no work to do'*) ;;
+        *) say "$line" ;;
+      esac
+      line=""
+    fi
     if ((SECONDS >= shown + 10)); then
       shown=$SECONDS
       say "$steps, $((SECONDS - begin)) s"

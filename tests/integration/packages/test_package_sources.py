@@ -121,3 +121,8 @@ def test_the_package_upgrades_in_place_only_what_cannot_freeze(server, tmp_path,
 @pytest.mark.parametrize(("cpus", "gib", "jobs"), [(2, 64, 2), (16, 16, 5), (2, 4, 1), (4, 1, 1)])
 def test_the_first_build_fits_the_memory(cpus, gib, jobs):
     assert output("bash", "-c", f'. "$0" && compiler_jobs {cpus} {gib << 20}', ROOT / "tools/lib.sh") == f"{jobs}\n"
+
+
+def test_the_progress_display_keeps_a_line_whole_across_its_timeout():
+    script = '. "$0" && { echo "building: 1"; printf err; sleep 2.5; echo or; } | show_progress 2>&1'
+    assert "error" in output("bash", "-euc", script, ROOT / "tools/lib.sh").splitlines()
