@@ -9,7 +9,7 @@ import subprocess
 import time
 
 from account_user import User
-from harness import wait_for
+from harness import PATIENCE_SECONDS, wait_for
 from superclusters import STORE, tenants
 
 UNAVAILABLE = 10008
@@ -104,8 +104,9 @@ class Visitor(User):
     def count(self, stream):
         return self.about(stream)["state"]["messages"]
 
-    def wait_for_count(self, stream, count):
-        wait_for(lambda: self.count(stream) == count, lambda: f"{count} messages: {self.about(stream)}")
+    def wait_for_count(self, stream, count, more_seconds=0):
+        wait_for(lambda: self.count(stream) == count, lambda: f"{count} messages: {self.about(stream)}",
+                 PATIENCE_SECONDS + more_seconds)
 
     def body(self, stream, sequence):
         return base64.b64decode(self.api("STREAM.MSG.GET." + stream, seq=sequence)["message"]["data"])

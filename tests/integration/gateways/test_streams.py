@@ -30,6 +30,8 @@ from upgrades import upgrade
 replicated = pytest.mark.skipif("MARTLET_WITHOUT_REPLICATION" in os.environ, reason="built without replication")
 V2 = "feature_flags {js_ack_fc_v2: true}"
 BARRIER_SECONDS = 0.5  # then an answer stops waiting for the other regions
+# If its request for a consumer is lost, a mirror or source on nats-server waits 30 s, and 10 s more before the next.
+REFERENCE_RETRY_SECONDS = 40
 TOPS = {
     "plain": lambda region: with_streams(),
     "long acks": lambda region: with_streams(more=V2),
@@ -433,9 +435,34 @@ def test_mirrors_and_sources_outlast_faults(stage, mix):
         if fault:
             fault()
         last = owner.put("s", b"last")["seq"]
+        retry = REFERENCE_RETRY_SECONDS if fault is partition and not is_martlet(west[0]) else 0
         for stream in "S", "ALL":
-            client.wait_for_count(stream, last)
+            client.wait_for_count(stream, last, retry)
             assert client.body(stream, last) == b"last"
+
+
+@pytest.mark.parametrize("mix", mixes("M-M", "NNN-M"))
+def test_a_mirror_asks_again_if_its_link_returns_later_than_that_of_the_origin(stage, mix):
+    world = start(stage, mix, relays=True, entries=1)
+    east, west = world.regions
+    owner, client = Visitor(east[-1]), Visitor(west[-1])
+    owner.add_stream("S", "s")
+    client.add_stream("S", mirror=origin("east", "S"))
+    owner.fill("s", 10)
+    client.wait_for_count("S", 10)
+    world.freeze("east")
+    owner.fill("s", 10)
+    world.cut("east")
+    for server in world.servers:
+        server.wait_for_gateways()
+    for relay in world.relays["east", "west"]:
+        relay.heal()
+    for server in east:
+        server.wait_for_gateways("west")
+    time.sleep(3)  # the length of the fault: the mirror notices the gap, and its requests are lost
+    assert client.count("S") < 20
+    world.heal()
+    client.wait_for_count("S", 20)
 
 
 @replicated
