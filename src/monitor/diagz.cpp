@@ -111,6 +111,8 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   const StreamAnswer* const streams = server.stream_details;
   // Routes come first: without them, healthy streams seem to need a rescue.
   Diagnoses diagnoses;
+  // Causes come first: one expired certificate explains missing routes and unavailable streams.
+  DiagnoseServer(server, diagnoses);
   DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
   if (streams != nullptr)
     diagnoses.insert(diagnoses.end(), streams->diagnoses.begin(), streams->diagnoses.end());
@@ -122,7 +124,6 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
     diagnoses.push_back(stalled);
     stop_reasons.push_back(stalled);
   }
-  DiagnoseServer(server, diagnoses);
   const std::vector<ClusterLinks> clusters = ByCluster(summary.gateways, server);
   DiagnoseGateways(clusters, server, diagnoses);
   DiagnoseRemotes(remotes, diagnoses);

@@ -78,8 +78,8 @@ void DiagnoseRouteCredentials(const cluster::Mesh& mesh, const cluster::Settings
       transport::OwnCertificateError(*tls, OwnHosts(mesh, settings.routes), now_ns / kSecondNs);
   if (error.empty()) return;
   add("cluster.tls refuses its own certificate with " + error,
-      "It needs serverAuth and clientAuth, this server's host in cluster.routes, and an authority "
-      "in ca_file. Correct it and reload.");
+      "It must be valid now, and needs serverAuth and clientAuth, this server's host in "
+      "cluster.routes, and an authority in ca_file. Correct it and reload.");
 }
 
 }  // namespace martlet::control

@@ -45,6 +45,7 @@ def test_a_mistake_is_reported_before_a_restart_shows_it(server, martlet, mistak
     second.kill()
     second.start()
     wait_for(lambda: diagnoses(second, "missing_route"), "the warning was right")
+    assert second.json("/diagz")["diagnoses"][0]["kind"] in ("certificate", "route_credentials")
     reload()
     wait_for(lambda: not second.json("/diagz")["diagnoses"], "correct files repair it")
 
