@@ -37,6 +37,17 @@ void WriteDiagnoses(std::string_view name, const Diagnoses& diagnoses, json::Wri
   json.EndArray();
 }
 
+// Credentials that would refuse new routes are no longer only a risk when every route is missing.
+void EscalateIfIsolated(const std::vector<PeerSum>& peers, Diagnoses& diagnoses) {
+  if (peers.empty()) return;
+  for (const PeerSum& peer : peers) {
+    if (peer.member.is_connected()) return;
+  }
+  for (metrics::Diagnosis& one : diagnoses) {
+    if (one.kind == "route_credentials") one.severity = Severity::kError;
+  }
+}
+
 void WritePeerList(const std::vector<PeerSum>& peers, json::Writer& json) {
   constexpr std::string_view kStates[] = {"connected", "leaving", "silent",
                                           "missing",   "lost",    "unreachable"};
@@ -113,6 +124,7 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   Diagnoses diagnoses;
   // Causes come first: one expired certificate explains missing routes and unavailable streams.
   DiagnoseServer(server, diagnoses);
+  EscalateIfIsolated(peers, diagnoses);
   DiagnoseMesh(peers, server.info.server_name, software, diagnoses);
   if (streams != nullptr)
     diagnoses.insert(diagnoses.end(), streams->diagnoses.begin(), streams->diagnoses.end());
