@@ -37,6 +37,8 @@ class Traffic:
         self.seen = set()  # (kind, message, receiver); for the kinds that one client gets, without the receiver
         self.latest = {}
         self.epoch = 0
+        self.shrunk = set()  # (account, group) that have lost a member, until all servers know the members again
+        self.may_be_passed_on = set()  # (group, number) of their messages, which later ones can overtake
 
     def close(self):
         for client in self.clients.values():
@@ -51,10 +53,11 @@ class Traffic:
         for server in self.servers:
             for account in ACCOUNTS:
                 client = self.clients.get((server, account))
+                groups = [group for group in GROUPS if server in self.members[account, group]]
                 if client and (client.pid != server.pid or not server.alive()):
                     self.clients.pop((server, account)).close()
+                    self.shrunk |= {(account, group) for group in groups}
                 if server.alive() and (server, account) not in self.clients:
-                    groups = [group for group in GROUPS if server in self.members[account, group]]
                     self.clients[server, account] = Participant(server, account, groups)
 
     def send_round(self):
@@ -63,6 +66,7 @@ class Traffic:
         for client in self.clients.values():
             for _ in range(BURST):
                 self.sent += 1
+                self.may_be_passed_on |= {(group, self.sent) for owner, group in self.shrunk if owner == client.account}
                 body = json.dumps([self.sent, self.epoch, client.account, client.server.name]).encode()
                 headers = {"Number": self.sent} if self.sent % 2 else None
                 client.publish(f"plain.{self.sent % 7}", body, headers=headers)
@@ -99,8 +103,9 @@ class Traffic:
             return
         expect((f"Number: {number}" in message.headers) == bool(number % 2), "whose headers are wrong")
         flow = (kind, source, epoch, client.name)
-        expect(self.latest.get(flow, 0) < number, f"after number {self.latest.get(flow)}")
-        self.latest[flow] = number
+        latest = self.latest.get(flow, 0)
+        expect(latest < number or (kind, number) in self.may_be_passed_on, f"after number {latest}")
+        self.latest[flow] = max(latest, number)
         if kind == "request":
             expect(message.reply == f"answer.{source}.{number}", "whose reply subject is wrong")
             client.publish(message.reply, message.body)
@@ -126,6 +131,7 @@ class Traffic:
             missing = self._collect(self.send_round(), 0.3 + (time.monotonic() - begin) / 5)
             complete = 0 if missing else complete + 1
             assert complete or time.monotonic() < begin + PATIENCE_SECONDS, f"no recovery: {summary(missing)}"
+        self.shrunk.clear()
         missing = self._collect(self.send_round() | self.send_round(), PATIENCE_SECONDS)
         expect_delivery(not missing, f"lost with all servers connected: {summary(missing)}")
 

@@ -82,6 +82,28 @@ def test_a_partition_of_two_regions_leaves_the_third_and_is_not_bridged_by_it(st
     settle(connect(north), far)
 
 
+def test_a_queue_message_whose_worker_has_left_arrives_once_but_can_be_overtaken(stage, connect):
+    world = stage.supercluster("M-M-M", relays=True)
+    east, west, north = world.servers
+    publisher, leaving = connect(west), connect(north).subscribe("job", 1, "q")
+    settle(publisher, leaving)
+    world.freeze("west", "north")
+    publisher.publish("job", b"first")
+    publisher.flush()
+    worker = connect(east).subscribe("job", 1, "q")
+    leaving.send(b"UNSUB 1\r\n")
+    settle(leaving, worker)
+    world.freeze("east", "north")
+    for relay in world.between("west", "north"):
+        relay.heal()
+    settle(publisher, leaving, worker)
+    publisher.publish("job", b"second")
+    assert worker.next().body == b"second"
+    world.heal()
+    assert worker.next().body == b"first"
+    assert not arrivals(leaving, worker)[0]
+
+
 @pytest.mark.parametrize("mix", mixes("M-MM", "M-NN", "N-MM"))
 def test_interest_ends_with_its_server_and_with_its_link(stage, connect, mix):
     world = stage.supercluster(mix, relays=True, entries=1)
