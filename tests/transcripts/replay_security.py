@@ -284,9 +284,16 @@ class Player:
             context.set_ciphers(wishes["ciphers"])
         if "cert" in wishes:
             context.load_cert_chain(f"{self.folder}/{wishes['cert']}.pem", f"{self.folder}/{wishes['cert']}.key")
-        peer = self.peer(which)  # connects only now: loading certificates would use up the time of handshake_first
+        host = wishes.get("sni", "localhost")
+        if "early" in wishes:  # among many threads, Python can need longer for a hello than the server waits
+            self.server.signal(signal.SIGSTOP)
+            try:
+                self.peer(which).send_hello(context, host)
+            finally:
+                self.server.signal(signal.SIGCONT)
+        peer = self.peer(which)  # connects only now: loading certificates would use up the handshake's timeout
         try:
-            peer.begin_tls(context, wishes.get("sni", "localhost"))
+            peer.begin_tls(context, host)
         except OSError as why:
             self.expect("fail" in wishes and wishes["fail"].lower() in str(why).lower(), f"a handshake, not {why}")
             peer.eof = True

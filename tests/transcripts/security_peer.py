@@ -1,5 +1,6 @@
 """Connections that speak plain text, TLS or WebSocket, and certificates for them: for replay_security.py."""
 import atexit
+import contextlib
 import datetime
 import hashlib
 import ipaddress
@@ -142,8 +143,20 @@ class Peer:
         data, self.buf = self.buf, b""
         self.feed(data)
 
+    def send_hello(self, context, name):
+        """Does not wait for the answer; `begin_tls` completes the handshake."""
+        timeout = self.sock.gettimeout()
+        self.sock = context.wrap_socket(self.sock, server_hostname=name, do_handshake_on_connect=False)
+        self.sock.settimeout(0)
+        with contextlib.suppress(ssl.SSLWantReadError):
+            self.sock.do_handshake()
+        self.sock.settimeout(timeout)
+
     def begin_tls(self, context, name):
-        self.sock = context.wrap_socket(self.sock, server_side=self.is_dialed, server_hostname=name)
+        if isinstance(self.sock, ssl.SSLSocket):
+            self.sock.do_handshake()
+        else:
+            self.sock = context.wrap_socket(self.sock, server_side=self.is_dialed, server_hostname=name)
         self.tls = True
 
     def fill(self, seconds):

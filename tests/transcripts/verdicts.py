@@ -13,7 +13,7 @@ from server_process import faults, tell_disturbed  # noqa: E402  (found by the l
 from stall_watch import StallWatch  # noqa: E402
 
 PASSED, FAILED, SKIPPED = "ok", "FAIL", "SKIP"
-PAUSE_SECONDS = 0.04  # the narrowest margin in a transcript is the 50 ms of `handshake_first: auto`
+PAUSE_SECONDS = 0.04  # below the narrowest margin in a transcript
 # After a pause an answer may never come. A file that waits for a longer timer has a TIMEOUT line.
 TIMED_PATIENCE_SECONDS = 4.0
 

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from harness import wait_for
+from harness import free_port, wait_for
 from pauses import stopped
 from tls_peers import TlsServer, context
 from tls_pki import Cert, authority, pair, rsa_key, trusting
@@ -51,6 +51,20 @@ def test_a_hello_that_waits_to_be_read_gets_no_plain_info(server_command):
                 sock.sendall(hello)
             time.sleep(window)
         assert [sock.recv(1) for sock in wave] == [b"\x16"] * len(wave)  # a handshake record
+
+
+@pytest.mark.parametrize("kind", ["client", "leaf"])
+def test_auto_waits_50_ms_for_a_hello(server_command, kind):
+    keys, leaves = f"{pair(Cert())}, handshake_first: auto", free_port()
+    with TlsServer(server_command, keys, f"leafnodes {{listen: 127.0.0.1:{leaves}, tls {{{keys}}}}}",
+                   clustered=False) as one:
+        wait_for(lambda: "Server is ready" in one.log(), "all listeners")
+        for _ in range(20):
+            begin = time.monotonic()
+            with socket.create_connection(("127.0.0.1", leaves if kind == "leaf" else one.port), 30) as sock:
+                assert sock.recv(4) == b"INFO"
+                # Load can only lengthen this. Timers count whole milliseconds.
+                assert time.monotonic() - begin > 0.048
 
 
 def test_a_route_and_a_connected_client_pass_a_wave(server_command):
