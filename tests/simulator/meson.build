@@ -34,7 +34,7 @@ simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'faults.cp
   link_depends: simulator_wraps,
   dependencies: [precompiled_dep, server_dep], override_options: cold_options + one_block)
 
-foreach part : ['1/4', '2/4', '3/4', '4/4']
+foreach part : ['1/6', '2/6', '3/6', '4/6', '5/6', '6/6']
   test('simulator_' + part[0], python3,
     args: [pytest, files('test_simulator.py'), '--simulator', simulator, '--part', part],
     suite: ['integration', 'always'])

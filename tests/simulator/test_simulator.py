@@ -39,7 +39,7 @@ def test_a_seed_repeats_alone_with_a_trace_and_in_another_environment(simulate, 
 def test_it_notices_disks_that_ignore_syncs(simulate):
     options = ("--faults", "all", "--workload", "stream", "--seed")
     # In most seeds such a disk loses whole stores. The first of these loses messages unnoticed.
-    seed = next(seed for seed in range(121, 300)
+    seed = next(seed for seed in range(219, 400)
                 if "two messages have one sequence" in simulate("--ignore-syncs", *options, seed).stdout)
     assert simulate(*options, seed).returncode == 0
 

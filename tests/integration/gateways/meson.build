@@ -31,8 +31,10 @@ if get_option('companion')
   gateway_streams += ['--martlet', martlet_cli]
 endif
 gateway_streams_env = has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'}
-test('gateways-streams', python3, args: gateway_streams + ['-m', 'not reference'], env: gateway_streams_env,
-  suite: 'integration')
+foreach part : ['1', '2']
+  test('gateways-streams-' + part, python3, args: gateway_streams + ['-m', 'not reference', '--part', part + '/2'],
+    env: gateway_streams_env, suite: 'integration')
+endforeach
 if sanitizer == 'none'
   foreach part : ['1', '2']
     test('gateways-mixed-streams-' + part, python3, args: gateway_streams + ['-m', 'reference', '--part', part + '/2'],

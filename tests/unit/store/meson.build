@@ -1,5 +1,5 @@
 # Tests of src/store; sources by hand, in alphabetical order.
-test('store', executable('store_test',
+store_test = executable('store_test',
   ['block_summary_test.cpp',
    'crash_test.cpp',
    'encoding_test.cpp',
@@ -15,5 +15,9 @@ test('store', executable('store_test',
    'store_key_test.cpp',
    'stubs_test.cpp'],
   dependencies: [tests_precompiled_dep, store_dep, gtest_dep],
-  override_options: test_options),
-  suite: 'unit', protocol: 'gtest')
+  override_options: test_options)
+# In parts, to stay far from the timeout. With the tag `heavy`, a sanitizer in CI would run only one.
+foreach part : range(4)
+  test('store-@0@'.format(part + 1), store_test, suite: 'unit', protocol: 'gtest',
+    env: {'GTEST_TOTAL_SHARDS': '4', 'GTEST_SHARD_INDEX': part.to_string()})
+endforeach
