@@ -40,7 +40,9 @@ def test_a_mistake_is_reported_before_a_restart_shows_it(server, martlet, mistak
     wait_for(lambda: first.json("/routez")["num_routes"] == 4, "the routes")
     assert not diagnoses(first, "route_credentials")
     reload(**mistake)
-    assert text in diagnoses(first, "route_credentials")[0]["text"]
+    warning = diagnoses(first, "route_credentials")[0]
+    assert text in warning["text"]
+    assert warning["severity"] == "warning"
     assert text in run(martlet, "can-stop", first)[1]
     second.kill()
     second.start()
