@@ -56,7 +56,10 @@ class Traffic:
                 groups = [group for group in GROUPS if server in self.members[account, group]]
                 if client and (client.pid != server.pid or not server.alive()):
                     self.clients.pop((server, account)).close()
-                    self.shrunk |= {(account, group) for group in groups}
+                    # Only Martlet passes a message on, and only in the region that the member has left.
+                    if any(one.region == server.region and not one.command[0].endswith("/nats-server")
+                           for one in self.servers):
+                        self.shrunk |= {(account, group) for group in groups}
                 if server.alive() and (server, account) not in self.clients:
                     self.clients[server, account] = Participant(server, account, groups)
 
