@@ -4,6 +4,7 @@
 #include <set>
 
 #include "jetstream/api/api.h"
+#include "jetstream/api/system_requests.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
 #include "jetstream/offload/shard_offload.h"
@@ -395,9 +396,10 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   if (sender.asks_each_member && receiver->second.is_shared && strand->replica != nullptr)
     strand = RouteGetOfHub(*strand, message, subscription);
   if (strand == nullptr) return true;
-  // The previous meta leader has had this request of the system account, such as its step-down.
+  // Another meta leader has had this request of the system account, such as its step-down.
   if (context != nullptr && strand->replica == nullptr && cluster_ != nullptr &&
-      strand->name == kMetaStrand && cluster_->shared_meta().PredatesLeader(sender))
+      strand->name == kMetaStrand &&
+      (cluster_->shared_meta().PredatesLeader(sender) || LeaveToMetaLeader(*cluster_, message)))
     return true;
   Arrival arrival = {
       .is_publish = receiver->second.is_publish,

@@ -197,31 +197,35 @@ constexpr SystemEndpoint kSystemEndpoints[] = {
     {"$JS.API.ACCOUNT.STREAM.CANCEL_MOVE.*.*", "stream_cancel_move", &CancelMoveOf},
 };
 
-void OnSystemRequest(Cluster& cluster, const Incoming& message) {
+const SystemEndpoint* EndpointOf(const Incoming& message) {
   const auto* const endpoint = std::ranges::find_if(kSystemEndpoints, [&](const auto& one) {
     return subject::Matches(one.subject, message.subject);
   });
-  if (endpoint == std::end(kSystemEndpoints)) return;
-  const bool is_for_all = endpoint->perform == &RescueMeta;
+  return endpoint == std::end(kSystemEndpoints) ? nullptr : endpoint;
+}
+
+// Returns the request's key.
+uint64_t NoteSystemRequest(Cluster& cluster, const Incoming& message) {
   const uint64_t key = MessageKey(message, kUnmarkedSeed);
   cluster.receipts().ledger().OnHeard(key, cluster.engine().timers.now());
+  return key;
+}
+
+void SendWithReceipt(Cluster& cluster, uint64_t key, AccountId account, const std::string& reply,
+                     ApiAnswer& answer) {
+  Strand& turn = Strands::Current();
+  if (!reply.empty()) turn.Send(account, reply, {}, answer.Finish());
+  cluster.receipts().Send(turn, {}, key);
+}
+
+void OnSystemRequest(Cluster& cluster, const Incoming& message) {
+  const SystemEndpoint* const endpoint = EndpointOf(message);
+  if (endpoint == nullptr) return;
+  const bool is_for_all = endpoint->perform == &RescueMeta;
   if (!is_for_all) cluster.meta().AwaitFirstCommit();
-  if (!is_for_all && cluster.meta().leader() != 0 && !cluster.meta().group().is_leader()) return;
-  // A late copy of a step-down meets the election that it has caused.
+  if (LeaveToMetaLeader(cluster, message)) return;
+  const uint64_t key = NoteSystemRequest(cluster, message);
   if (!is_for_all && cluster.meta().transfer().WasPerformed(key)) return;
-  const auto send = [&cluster, key, account = message.account](
-                        Strand& turn, const std::string& reply, ApiAnswer& answer) {
-    if (!reply.empty()) turn.Send(account, reply, {}, answer.Finish());
-    cluster.receipts().Send(turn, {}, key);
-  };
-  if (!is_for_all && !cluster.meta().group().is_leader()) {
-    return cluster.router().AwaitMetaLeader(
-        key, [send, endpoint, reply = std::string(message.reply)](Strand& turn) {
-          ApiAnswer refusal(endpoint->type);
-          refusal.Fail(NoCluster());
-          send(turn, reply, refusal);
-        });
-  }
   if (cluster.meta().leads())
     cluster.engine().directory.meta_requests().Add(key, cluster.engine().timers.now());
   ApiAnswer answer(endpoint->type);
@@ -236,10 +240,26 @@ void OnSystemRequest(Cluster& cluster, const Incoming& message) {
                          : is_for_all || cluster.meta().Confirm() ? endpoint->perform(request)
                                                                   : NoCluster();
   error ? answer.Fail(error) : answer.json().Member("success", true);
-  send(Strands::Current(), request.reply, answer);
+  SendWithReceipt(cluster, key, message.account, request.reply, answer);
 }
 
 }  // namespace
+
+bool LeaveToMetaLeader(Cluster& cluster, const Incoming& message) {
+  const SystemEndpoint* const endpoint = EndpointOf(message);
+  if (endpoint == nullptr || endpoint->perform == &RescueMeta || cluster.meta().group().is_leader())
+    return false;
+  const uint64_t key = NoteSystemRequest(cluster, message);
+  // A late copy of a step-down meets the election that it has caused.
+  if (cluster.meta().leader() != 0 || cluster.meta().transfer().WasPerformed(key)) return true;
+  cluster.router().AwaitMetaLeader(key, [&cluster, key, endpoint, account = message.account,
+                                         reply = std::string(message.reply)](Strand&) {
+    ApiAnswer refusal(endpoint->type);
+    refusal.Fail(NoCluster());
+    SendWithReceipt(cluster, key, account, reply, refusal);
+  });
+  return true;
+}
 
 std::vector<std::unique_ptr<Inlet>> SubscribeSystemRequests(Cluster& cluster) {
   std::vector<std::unique_ptr<Inlet>> inlets;

@@ -152,7 +152,12 @@ void RequestRouter::LeaveTo(ServerId leader, const StreamKey& key) {
 
 void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> refuse) {
   constexpr size_t kWaitsMax = 1024;
-  if (system_waits_.size() >= kWaitsMax) return refuse(Strands::Current());
+  if (system_waits_.size() >= kWaitsMax) {
+    // While the disk holds up the strand, refusals would only pile up.
+    if (!cluster_.disk().hangs())
+      cluster_.engine().strands->Of({}, kMetaStrand).Post(std::move(refuse));
+    return;
+  }
   system_waits_.push_back({key, cluster_.engine().timers.now() + kKeepMs,
                            cluster_.receipts().are_complete(), std::move(refuse)});
 }

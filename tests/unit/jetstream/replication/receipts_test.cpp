@@ -496,6 +496,50 @@ TEST(Receipts, ACopyForANewAccountGetsOneAnswerAtEachMomentOfAMetaStepDown) {
   }
 }
 
+TEST(Receipts, ASystemRequestThatWaitsOnTheNextLeaderIsNotPerformedAgain) {
+  for (const bool is_planned : {true, false}) {
+    ReceiptWorld world(1);
+    const size_t leader = world.Leader(true);
+    for (const size_t other : {(leader + 1) % 3, (leader + 2) % 3}) {
+      // As during a slow checkpoint, until after the election.
+      world.servers[other].cluster().engine().strands->Of({}, kMetaStrand).Post([](Strand& turn) {
+        turn.engine.Await(4000, [] { return false; });
+      });
+    }
+    world.Pass(200);
+    int answers = 0;
+    world.on_publish = [&](const Outgoing& message) { answers += message.subject == "once"; };
+    world.Publish(leader, {.account = ClusterWorld::kSystemAccount,
+                           .subject = is_planned ? "$JS.API.META.LEADER.STEPDOWN"
+                                                 : "$JS.API.ACCOUNT.PURGE.$G",
+                           .reply = "once"});
+    world.Pass(200);
+    EXPECT_EQ(answers, 1) << is_planned;
+    if (!is_planned) world.servers[leader].Kill(true);
+    world.Pass(10'000);
+    EXPECT_EQ(answers, 1) << is_planned;
+    EXPECT_NE(world.Leader(true), leader);
+    world.on_publish = nullptr;
+  }
+}
+
+TEST(Receipts, EachOfManySystemRequestsIsRefusedWithoutAMetaLeader) {
+  constexpr int kRequests = 1100;  // more than can wait
+  ReceiptWorld world(1);
+  world.servers[1].Kill(true);
+  world.servers[2].Kill(true);
+  world.Pass(10'000);
+  int refusals = 0;
+  for (int i = 0; i < kRequests; ++i) {
+    world.Request(
+        0, "$JS.API.META.LEADER.STEPDOWN", {}, {}, 9000,
+        [&](const auto& reply) { refusals += reply && reply->Number("err_code") == 10008; },
+        ClusterWorld::kSystemAccount);
+  }
+  world.Pass(10'000);
+  EXPECT_EQ(refusals, kRequests);
+}
+
 TEST(Receipts, ACopyWaitsForASlowLookupOfItsAccount) {
   ReceiptWorld world(1);
   Cluster& cluster = world.servers[world.Leader(true)].cluster();
