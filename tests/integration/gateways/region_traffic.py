@@ -1,6 +1,7 @@
 """Clients on every server and in two accounts that publish, subscribe and ask, with a record of what arrives."""
 import collections
 import json
+import math
 import select
 import time
 
@@ -37,8 +38,9 @@ class Traffic:
         self.seen = set()  # (kind, message, receiver); for the kinds that one client gets, without the receiver
         self.latest = {}
         self.epoch = 0
-        self.shrunk = set()  # (account, group) that have lost a member, until all servers know the members again
-        self.may_be_passed_on = set()  # (group, number) of their messages, which later ones can overtake
+        # By account and group: the last number that may be on its way to a member that has left. Such a message
+        # is passed on, by nats-server too, and later ones can overtake it.
+        self.passed_on_until = {}
 
     def close(self):
         for client in self.clients.values():
@@ -56,10 +58,7 @@ class Traffic:
                 groups = [group for group in GROUPS if server in self.members[account, group]]
                 if client and (client.pid != server.pid or not server.alive()):
                     self.clients.pop((server, account)).close()
-                    # Only Martlet passes a message on, and only in the region that the member has left.
-                    if any(one.region == server.region and not one.command[0].endswith("/nats-server")
-                           for one in self.servers):
-                        self.shrunk |= {(account, group) for group in groups}
+                    self.passed_on_until |= {(account, group): math.inf for group in groups}
                 if server.alive() and (server, account) not in self.clients:
                     self.clients[server, account] = Participant(server, account, groups)
 
@@ -69,7 +68,6 @@ class Traffic:
         for client in self.clients.values():
             for _ in range(BURST):
                 self.sent += 1
-                self.may_be_passed_on |= {(group, self.sent) for owner, group in self.shrunk if owner == client.account}
                 body = json.dumps([self.sent, self.epoch, client.account, client.server.name]).encode()
                 headers = {"Number": self.sent} if self.sent % 2 else None
                 client.publish(f"plain.{self.sent % 7}", body, headers=headers)
@@ -107,7 +105,7 @@ class Traffic:
         expect((f"Number: {number}" in message.headers) == bool(number % 2), "whose headers are wrong")
         flow = (kind, source, epoch, client.name)
         latest = self.latest.get(flow, 0)
-        expect(latest < number or (kind, number) in self.may_be_passed_on, f"after number {latest}")
+        expect(latest < number or number <= self.passed_on_until.get((account, kind), 0), f"after number {latest}")
         self.latest[flow] = max(latest, number)
         if kind == "request":
             expect(message.reply == f"answer.{source}.{number}", "whose reply subject is wrong")
@@ -134,7 +132,7 @@ class Traffic:
             missing = self._collect(self.send_round(), 0.3 + (time.monotonic() - begin) / 5)
             complete = 0 if missing else complete + 1
             assert complete or time.monotonic() < begin + PATIENCE_SECONDS, f"no recovery: {summary(missing)}"
-        self.shrunk.clear()
+        self.passed_on_until = {key: min(last, self.sent) for key, last in self.passed_on_until.items()}
         missing = self._collect(self.send_round() | self.send_round(), PATIENCE_SECONDS)
         expect_delivery(not missing, f"lost with all servers connected: {summary(missing)}")
 
