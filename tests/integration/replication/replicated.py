@@ -32,7 +32,7 @@ class Member(Server):
                  route_keys="", own_binary=False):
         self.name = name
         advertise = f" advertise: \"127.0.0.1:{relay.port}\"\n" if relay else ""
-        self.base = (f"server_name: {name}\nlisten: 127.0.0.1:{free_port()}\nhttp: 127.0.0.1:-1\n"
+        self.base = (f"server_name: {name}\nlisten: 127.0.0.1:{free_port()}\nhttp: 127.0.0.1:{free_port()}\n"
                      f"server_tags: {json.dumps(list(tags))}\nlame_duck_grace_period: 100ms\nlame_duck_duration: 30s\n"
                      f"cluster {{ name: C, listen: 127.0.0.1:{route_port}\n{advertise}{route_keys}"
                      f" routes: {json.dumps([f'nats://127.0.0.1:{port}' for port in routes])} }}\n")
