@@ -41,6 +41,11 @@ def diagnoses(server, kind):
     return [one for one in server.json("/diagz")["diagnoses"] if one["kind"] == kind]
 
 
+def problems(page):
+    """The diagnoses in a /diagz, except those that correctly report a busy test machine."""
+    return [one for one in page["diagnoses"] if one["kind"] not in ("overload", "slow_sync")]
+
+
 def wait_for_diagnosis(server, kind, words=""):
     return wait_for(lambda: next((one for one in diagnoses(server, kind) if words in one["text"]), None),
                     lambda: f"{kind} with {words!r}: {server.json('/diagz')['diagnoses']}")
