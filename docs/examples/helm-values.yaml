@@ -24,7 +24,7 @@ config:
 container:
   image:
     repository: registry.example.com/martlet
-    tag: 0.3.0
+    tag: 0.4.0
   env:
     APP_PASSWORD:
       valueFrom:

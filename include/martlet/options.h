@@ -191,6 +191,7 @@ struct JetStreamOptions {
   JetStreamScope scope = JetStreamScope::kDefault;  // scope
   bool parallel_writes = false;  // parallel_writes: a member keeps several synced writes in flight
   OffloadOptions offload = {};   // offload
+  bool confirm_stores = false;   // confirm_stores: a doubtful store waits instead of serving
   friend bool operator==(const JetStreamOptions&, const JetStreamOptions&) = default;
 };
 
