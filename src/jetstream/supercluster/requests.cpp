@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/request_router.h"
