@@ -42,6 +42,8 @@ class Census {
   /// The first server is this one, with a notice.
   explicit Census(std::span<const Neighbour> servers);
 
+  /// How many of the connected servers, with this one, the lists name.
+  size_t listed() const { return listed_.size(); }
   /// The addresses in any of the lists at which nobody has answered.
   const std::vector<std::string>& missing() const { return missing_; }
   /// Whether more than half of the shared list is up, with JetStream or without.

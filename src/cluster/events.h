@@ -41,9 +41,6 @@ struct StreamsAtStart {
   StoreRecord store = {};
   bool replicates = false;  // the build has replication
   uint64_t entropy = 0;
-  // For the log: where `elsewhere` and `store` are kept.
-  std::string elsewhere_files = {};
-  std::string record_files = {};
   Ownership ownership = {};
 };
 
@@ -53,6 +50,7 @@ struct StreamHostView {
   bool member = false;    // of a replicated cluster
   std::string elsewhere;  // the other server that has them; empty: none, or JetStream is off
   std::string conflict;   // empty: the servers agree
+  std::string waiting;  // why no JetStream is in reach, with the way out; empty: no lasting reason
 };
 
 /// All settings that affect the behaviour of a server in its cluster. A reload replaces them.
@@ -77,6 +75,7 @@ struct Settings {
   std::string leaf_url;                     // the same for leaf nodes; empty: none is announced
   std::string gateway_url;                  // the same for other clusters
   bool shares_streams = false;              // with those: JetStream has the scope `supercluster`
+  bool has_uplinks = false;                 // gateways or leaf remotes, which may be its only peers
   bool tls = false;                         // between servers
   bool no_advertise = false;
   int64_t connect_retries = 0;

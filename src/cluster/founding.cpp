@@ -62,6 +62,17 @@ bool IsNewCluster(Neighbours servers, const Census& census) {
          CountAble(servers) >= kUnaskedMembersMin && IsQuorum(census, false, Anybody);
 }
 
+// Its streams are there only because it started before the others.
+bool ConvertsNewHolder(const Founding::Own& own, Neighbours servers, const Census& census) {
+  const auto objects = [](const Neighbour& server) {
+    const StoreNotice* const notice = server.notice;
+    return CannotJoin(server) || (notice != nullptr && (!notice->named || notice->has_streams));
+  };
+  return own.is_new_holder && own.has_streams && own.named &&
+         FirstOf(servers.subspan(1), objects) == nullptr &&
+         CountAble(servers) >= kUnaskedMembersMin && IsQuorum(census, false, Anybody);
+}
+
 auto RankOf(const StoreNotice& notice) { return std::tuple(!notice.wanted, notice.store); }
 
 const Neighbour* BestCandidate(Neighbours others) {
@@ -79,15 +90,18 @@ const StoreNotice* AnyNoticeOf(const Neighbour& server) {
 
 // A server that remembers a single holder which is not here. Without a name or a lineage, as in
 // 0.1.0, that could not be recognized when it returns.
-const Neighbour* AwaitsAbsentHolder(Neighbours servers) {
+const Neighbour* AwaitsAbsentHolder(const Founding::Own& own, Neighbours servers) {
   return FirstOf(servers, [&](const Neighbour& server) {
     const StoreNotice* const notice = AnyNoticeOf(server);
     if (notice == nullptr || notice->awaits.empty()) return false;
     const Lineage lineage = notice->awaits_lineage;
     if (lineage == 0 && !servers.front().notice->named) return false;
+    // Otherwise a holder that returns without its volume would pass for the one with the streams.
+    const bool name_counts = lineage == 0 || !own.confirms_stores || own.skips_missing;
     return FirstOf(servers, [&](const Neighbour& one) {
-             return one.name == notice->awaits || (lineage != 0 && one.notice != nullptr &&
-                                                   one.notice->copies.lineage == lineage);
+             return (name_counts && one.name == notice->awaits) ||
+                    (lineage != 0 && one.notice != nullptr &&
+                     one.notice->copies.lineage == lineage);
            }) == nullptr;
   });
 }
@@ -96,8 +110,52 @@ bool IsRefused(const Neighbour& server) {
   return server.notice != nullptr && server.notice->copies.phase == StorePhase::kRefused;
 }
 
-bool MayHaveSingleHolder(Neighbours servers, const Census& census) {
-  if (AwaitsAbsentHolder(servers) != nullptr) return false;
+// Whether an empty store cannot tell a new cluster from one whose other servers are down. Those
+// that list only a seed are in no list, so nobody misses them.
+bool MayHaveUnknownPeers(const Founding::Own& own, Neighbours servers, const Census& census) {
+  if (!own.is_empty || own.skips_missing) return false;
+  if (own.confirms_stores) return !census.missing().empty() || census.listed() < 2;
+  return servers.size() == 1 && !own.may_be_alone && !own.routes.empty() &&
+         census.missing().empty();
+}
+
+std::string UnknownPeersText(const Founding::Own& own) {
+  if (!own.confirms_stores) {
+    return "this store is empty, and its routes lead only to this server. Start another server of "
+           "the cluster, since that may have streams. For a cluster of one, remove the routes";
+  }
+  return "this store is empty, and a server that the routes do not name may have streams. Start "
+         "the other servers: a new cluster needs three with JetStream and a server_name, or routes "
+         "that name all its servers. If no other server has streams, run '" +
+         own.confirm_command + " --without-missing' and restart this server";
+}
+
+std::string AbsentHolderText(const Founding::Own& own, const Neighbour& witness) {
+  const std::string& holder = AnyNoticeOf(witness)->awaits;
+  const std::string name(witness.name);
+  if (holder == kAnyMember) {
+    return "no member of the replicated cluster that " + name +
+           " remembers is connected. If all their stores are gone for good, restart " + name +
+           ": the cluster then begins without streams";
+  }
+  if (holder == own.name) {
+    return "this server had the streams in another store, as " + name +
+           " remembers. Start it with that store. If that is gone for good, run '" +
+           own.confirm_command +
+           " --without-missing' and restart this server: it then begins empty";
+  }
+  return "server " + holder + " has the streams and is not connected, as " + name +
+         " remembers. If it is gone for good, " +
+         (witness.notice != nullptr
+              ? "run 'martlet jetstream confirm STORE_DIR --without-missing' on " + name +
+                    " and restart that server"
+              : "restart " + name) +
+         ": the cluster then begins without streams";
+}
+
+bool MayHaveSingleHolder(const Founding::Own& own, Neighbours servers, const Census& census) {
+  if (AwaitsAbsentHolder(own, servers) != nullptr || MayHaveUnknownPeers(own, servers, census))
+    return false;
   const bool may_be_replicated = CountAble(servers) + census.missing().size() >= kUnaskedMembersMin;
   return FirstOf(servers, PrefersSingleHolder) != nullptr || census.missing().empty() ||
          (census.is_majority_up() && !may_be_replicated);
@@ -118,23 +176,24 @@ void Founding::Step(const Own& own, std::span<const Neighbour> others, uint64_t 
   if (saving_ || record_.cluster != 0 || own.unverified) return;
   std::vector<Neighbour> servers = {{own.id, own.name, Kind::kStore, &notice_}};
   servers.insert(servers.end(), others.begin(), others.end());
-  Decide(servers, now_ms);
+  Decide(own, servers, now_ms);
   Announce(own);
 }
 
-void Founding::Decide(Servers servers, uint64_t now_ms) {
+void Founding::Decide(const Own& own, Servers servers, uint64_t now_ms) {
   is_stuck_ = false;
   if (Join(servers) || Release(servers)) return;
   const Census census(servers);
-  obstacle_ = Obstacle(servers, census);
+  obstacle_ = Obstacle(own, servers, census);
   const bool is_heard = FirstOf(servers, IsSilent) == nullptr;
   if (!obstacle_.empty()) wanted_ = false;
   const bool is_new = IsNewCluster(servers, census);
-  const bool waits =
-      is_new || !is_heard || record_.grant.candidate != 0 || !MayHaveSingleHolder(servers, census);
+  const bool waits = is_new || !is_heard || record_.grant.candidate != 0 ||
+                     !MayHaveSingleHolder(own, servers, census);
   verdict_ = waits ? Verdict::kWait : Verdict::kSingleHolder;
 
-  const bool could_found = obstacle_.empty() && is_heard && (wanted_ || is_new);
+  converts_ = ConvertsNewHolder(own, servers, census);
+  const bool could_found = obstacle_.empty() && is_heard && (wanted_ || is_new || converts_);
   const Neighbour* const other = BestCandidate(servers.subspan(1));
   const bool yields = other != nullptr && (!could_found || (!asks_ && !wanted_) ||
                                            RankOf(*other->notice) < RankOf(notice_));
@@ -221,7 +280,7 @@ void Founding::Campaign(Servers servers, const Census& census, uint64_t now_ms) 
         .round = record_.round});
 }
 
-std::string Founding::Obstacle(Servers servers, const Census& census) {
+std::string Founding::Obstacle(const Own& own, Servers servers, const Census& census) {
   if (!notice_.replicates) return "this server is built without replication";
   if (const Neighbour* const server = FirstOf(servers, CannotJoin)) {
     return "server " + std::string(server->name) +
@@ -229,13 +288,8 @@ std::string Founding::Obstacle(Servers servers, const Census& census) {
             : server->kind == Kind::kForeign ? " is a nats-server with JetStream"
                                              : " is built without replication");
   }
-  if (const Neighbour* const server = AwaitsAbsentHolder(servers)) {
-    return "server " + AnyNoticeOf(*server)->awaits + " has the streams and is not connected, as " +
-           std::string(server->name) + " remembers. If it is gone for good, " +
-           (server->notice != nullptr ? "remove martlet/elsewhere.* from the store_dir of " +
-                                            std::string(server->name) + " and restart that server"
-                                      : "restart " + std::string(server->name));
-  }
+  if (const Neighbour* const server = AwaitsAbsentHolder(own, servers))
+    return AbsentHolderText(own, *server);
   if (const Neighbour* const server = FirstOf(servers, IsRefused)) {
     return "server " + std::string(server->name) + " does not serve its store: see its log";
   }
@@ -252,6 +306,8 @@ std::string Founding::Obstacle(Servers servers, const Census& census) {
            "To "
            "go on without them, remove them from the routes of each server and reload";
   }
+  if (MayHaveUnknownPeers(own, servers, census) && !IsNewCluster(servers, census))
+    return UnknownPeersText(own);
   return CountAble(servers) > 1 ? "" : "no other server with JetStream is connected";
 }
 
@@ -287,7 +343,7 @@ void Founding::Announce(const Own& own) {
     next.awaits_lineage = own.awaits_lineage;
     next.round = record_.round;
     next.asks = asks_;
-    next.wanted = wanted_;
+    next.wanted = wanted_ || converts_;
     next.grant = record_.grant;
     next.routes = own.routes;
   }

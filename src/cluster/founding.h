@@ -39,6 +39,12 @@ class Founding {
     std::vector<ListedRoute> routes = {};
     bool unverified = false;
     IncarnationNotice copies = {};
+    bool is_empty = false;       // its store has never had a stream
+    bool is_new_holder = false;  // see IncarnationRecord
+    bool may_be_alone = false;   // it has gateways or leaf remotes
+    bool confirms_stores = false;
+    bool skips_missing = false;  // an operator has said so
+    std::string confirm_command = {};
   };
 
   /// `record` is durable or empty. The ids of the store and the cluster are drawn from `entropy`.
@@ -72,12 +78,12 @@ class Founding {
  private:
   using Servers = std::span<const Neighbour>;  // this one first
 
-  void Decide(Servers servers, uint64_t now_ms);
+  void Decide(const Own& own, Servers servers, uint64_t now_ms);
   bool Join(Servers servers);
   bool Release(Servers servers);
   bool GrantTo(const Neighbour& candidate, Servers servers);
   void Campaign(Servers servers, const Census& census, uint64_t now_ms);
-  std::string Obstacle(Servers servers, const Census& census);
+  std::string Obstacle(const Own& own, Servers servers, const Census& census);
   bool IsDue(uint64_t& since_ms, uint64_t delay_ms, uint64_t now_ms);
   void Save(StoreRecord record);
 
@@ -91,6 +97,7 @@ class Founding {
   bool is_stuck_ = false;
   bool asks_ = false;
   bool wanted_ = false;
+  bool converts_ = false;  // a new holder asks for replicas without a client
   // UINT64_MAX: it is not so.
   uint64_t could_found_since_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;

@@ -9,12 +9,15 @@ bool IsHolder(const KnownHolder& holder, const StreamNeighbours::Other& other) {
 KnownHolder FollowHolder(KnownHolder known, const StreamNeighbours::Others& others) {
   using Claim = StreamNeighbours::Claim;
   for (const auto& [id, other] : others) {
-    if (other.cluster() != 0) return {};
+    if (other.cluster() != 0) return {0, std::string(kAnyMember)};
   }
   for (const auto& [id, other] : others) {
     if (other.martlet && other.claim == Claim::kSome) return {other.lineage(), other.name};
-    const bool has_none = other.notice ? !other.notice->unverified && !other.notice->has_streams
-                                       : other.claim == Claim::kReady;
+    // Another store under its name may yet wait for an operator, and needs this memory for that.
+    const bool is_same_store = known.lineage == 0 || other.lineage() == known.lineage;
+    const bool has_none = other.notice && is_same_store
+                              ? !other.notice->unverified && !other.notice->has_streams
+                              : other.claim == Claim::kReady;
     if (has_none && IsHolder(known, other)) known = {};
   }
   return known;

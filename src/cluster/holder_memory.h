@@ -10,7 +10,7 @@ namespace martlet::cluster {
 bool IsHolder(const KnownHolder& holder, const StreamNeighbours::Other& other);
 
 /// The holder to remember from now on: the one that has streams, else `known`, unless that is back
-/// without them or the cluster is a replicated one. Its name is empty if there is none.
+/// without them. In a replicated cluster it is kAnyMember. Its name is empty if there is none.
 KnownHolder FollowHolder(KnownHolder known, const StreamNeighbours::Others& others);
 
 }  // namespace martlet::cluster

@@ -65,6 +65,7 @@ bool ReadRecordWord(std::string_view key, std::string_view value, IncarnationRec
   if (key == "chosen") return ReadFlag(value, record.chosen);
   if (key == "witnessed") return ReadFlag(value, record.witnessed);
   if (key == "seen") return ReadNumber(value, record.starts_seen);
+  if (key == "new_holder") return ReadFlag(value, record.is_new_holder);
   return key != "other" || ReadTableEntry(value, record.others);
 }
 
@@ -92,6 +93,7 @@ std::string EncodeIncarnationRecord(const IncarnationRecord& record) {
   AddNumberWord("chosen", record.chosen ? 1 : 0, words);
   AddNumberWord("witnessed", record.witnessed ? 1 : 0, words);
   AddNumberWord("seen", record.starts_seen, words);
+  AddNumberWord("new_holder", record.is_new_holder ? 1 : 0, words);
   AddTable("other", record.others, words);
   words.push_back(absl::StrCat("holder=", record.holder.lineage, " ", record.holder.name));
   return absl::StrJoin(words, "\n");

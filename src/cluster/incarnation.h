@@ -44,6 +44,8 @@ struct KnownHolder {
   std::string name = {};
   friend bool operator==(const KnownHolder&, const KnownHolder&) = default;
 };
+/// In the place of a holder's name: the cluster is a replicated one. No server_name has spaces.
+inline constexpr std::string_view kAnyMember = "of a replicated cluster";
 
 /// What a store remembers of its own runs and of those of the others. A value.
 struct IncarnationRecord {
@@ -56,6 +58,9 @@ struct IncarnationRecord {
   KnownHolder holder = {};
   // The starts of all stores that it knew when it last served. A later backup has more.
   uint64_t starts_seen = 0;
+  // It got its first stream as a single holder, and founds a replicated cluster as soon as it can.
+  // Holders of 0.3.0 and stores that have brought streams along do so only on request.
+  bool is_new_holder = false;
   friend bool operator==(const IncarnationRecord&, const IncarnationRecord&) = default;
 };
 

@@ -36,6 +36,7 @@ StoreOwner StoreOwner::Decode(std::string_view text) {
 struct OwnerCheck::Answers {
   bool has_neighbour = false;  // with a store, of any version
   bool has_witness = false;
+  bool is_known = false;  // to one of them
   bool all_have_answered = true;
   bool all_have_recorded = true;
   bool is_outdated = false;
@@ -49,14 +50,16 @@ OwnerCheck::OwnerCheck(Ownership ownership, StoreId store, uint64_t entropy)
     : store_(store),
       moved_(ownership.moved),
       other_name_(std::move(ownership.other_name)),
-      owner_file_(std::move(ownership.owner_file)),
-      is_forced_(ownership.is_forced),
+      confirm_command_(std::move(ownership.confirm_command)),
+      confirms_stores_(ownership.confirms_stores),
+      skips_missing_(ownership.skips_missing),
+      is_new_holder_(ownership.record.is_new_holder),
       random_(entropy),
       record_(std::move(ownership.record)),
       holder_(record_.holder),
       witness_(record_.others) {
   notice_.is_witness = true;
-  if (record_.outdated || !other_name_.empty()) notice_.phase = StorePhase::kRefused;
+  if (record_.outdated || awaits_operator()) notice_.phase = StorePhase::kRefused;
 }
 
 void OwnerCheck::Check() {
@@ -76,7 +79,7 @@ uint64_t OwnerCheck::NextTimer() const {
 
 void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms) {
   next_ms_ = UINT64_MAX;
-  is_waiting_ = false;
+  is_waiting_ = is_alone_ = false;
   missing_stores_ = 0;
   if (phase() != StorePhase::kBlank) {
     notice_.lineage = record_.lineage != 0 ? record_.lineage : store_;
@@ -90,7 +93,7 @@ void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others
     notice_.phase = StorePhase::kRefused;
   if (phase() == StorePhase::kRefused) {
     notice_ = {.is_witness = true, .phase = StorePhase::kRefused};
-    if (saving_ || record_.outdated || !other_name_.empty()) return;
+    if (saving_ || record_.outdated || awaits_operator()) return;
     saving_ = record_;
     saving_->outdated = true;
     saving_->chosen = false;
@@ -130,6 +133,7 @@ OwnerCheck::Answers OwnerCheck::Gather(std::string_view own_id,
     for (const Incarnations* const table : {&its.recorded, &its.newer}) {
       const auto known = table->find(notice_.lineage);
       if (known == table->end() || phase() == StorePhase::kBlank) continue;
+      answers.is_known = true;
       answers.highest_number = std::max(answers.highest_number, known->second.number);
       answers.is_outdated |= !record_.chosen && !Continues(record_.history, known->second);
     }
@@ -162,7 +166,7 @@ bool OwnerCheck::OutlastsAnyRoute(const Answers& answers, uint64_t now_ms) {
 bool OwnerCheck::AwaitsOthers(std::string_view own_id, std::span<const Neighbour> others,
                               uint64_t now_ms) {
   if (!record_.chosen || !is_member_) return false;
-  Incarnations missing = is_forced_ ? Incarnations() : witness_.known();
+  Incarnations missing = skips_missing_ ? Incarnations() : witness_.known();
   missing.erase(notice_.lineage);
   bool is_behind = false;
   for (const Neighbour& server : others) {
@@ -172,7 +176,7 @@ bool OwnerCheck::AwaitsOthers(std::string_view own_id, std::span<const Neighbour
     if (its.phase != StorePhase::kChecking && its.phase != StorePhase::kClaiming) continue;
     is_behind |=
         its.chosen ? std::pair(its.starts_seen, server.id) > std::pair(record_.starts_seen, own_id)
-                   : !is_forced_;
+                   : !skips_missing_;
   }
   if (!missing.empty() && IsDue(began_ms_ + kAloneMs, now_ms)) {
     missing_stores_ = missing.size();
@@ -187,10 +191,15 @@ bool OwnerCheck::AwaitsOthers(std::string_view own_id, std::span<const Neighbour
 }
 
 void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
-  witnessed_since_ms_ = answers.has_neighbour ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
-  if (!answers.has_neighbour) {
+  const bool needs_witness = confirms_stores_ && !skips_missing_;
+  // A member also waits for a majority of the meta group, but a holder has only its witnesses.
+  const bool is_heard = needs_witness && !is_member_ ? answers.is_known : answers.has_neighbour;
+  witnessed_since_ms_ = is_heard ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
+  if (!is_heard) {
     is_waiting_ = moved_;
     if (moved_ || !IsDue(began_ms_ + kAloneMs, now_ms)) return;
+    is_waiting_ = is_alone_ = needs_witness;
+    if (is_waiting_) return;
   } else {
     const uint64_t settled_ms = witnessed_since_ms_ + (moved_ ? kMovedGossipMs : kGossipMs);
     if (!IsDue(settled_ms, now_ms)) return;
@@ -235,6 +244,7 @@ void OwnerCheck::PlanSave(const Answers& answers, uint64_t now_ms) {
   }
   next.witnessed |= answers.has_witness && !next.history.empty();
   next.holder = holder_;
+  next.is_new_holder = is_new_holder_;
   const bool retries = is_due && has_failed_;
   if (next != record_ || is_due || HasNewIncarnation(witness_.known(), record_.others)) {
     next.others = witness_.known();
@@ -274,13 +284,16 @@ void OwnerCheck::OnSaved(bool is_durable) {
 
 std::string OwnerCheck::Reason() const {
   if (!other_name_.empty()) return "it belongs to server " + base::GoQuote(other_name_);
+  if (awaits_operator() && !record_.outdated)
+    return "it was moved or copied, and no operator has confirmed it";
   if (phase() == StorePhase::kRefused) {
     return "another server is running on a copy of it, or has gone on from one";
   }
   if (missing_stores_ > 0) {
-    return "it is outdated, and waits for " + std::to_string(missing_stores_) +
+    return "it may be outdated, and waits for " + std::to_string(missing_stores_) +
            " of the other stores, which may have more";
   }
+  if (is_alone_) return "no other server has confirmed that it is still the one in use";
   return moved_ ? "it was moved or copied, and no other server has confirmed that the original is "
                   "out of use"
                 : "a server of an earlier version is still connected with it or a copy of it";
@@ -288,19 +301,21 @@ std::string OwnerCheck::Reason() const {
 
 std::string OwnerCheck::Explain() const {
   const std::string text = "This store is not served, because " + Reason() + ". ";
-  if (missing_stores_ > 0) {
-    return text + "Start all servers. If such a store is gone for good, remove " + owner_file_ +
-           " and start again: acknowledged messages may then be lost";
+  const bool is_refused = phase() == StorePhase::kRefused;
+  if (missing_stores_ > 0 || is_alone_ || (moved_ && !is_refused)) {
+    return text + "Start all servers. If one is gone for good, run '" + confirm_command_ +
+           " --without-missing' and restart this server: acknowledged messages may then be lost";
   }
-  if (phase() != StorePhase::kRefused && !moved_) {
+  if (!is_refused) {
     return text +
            "Stop that server, or start this one with a name of its own and an empty store_dir";
   }
   return text +
          "If the other servers have its streams, start this one with an empty store_dir, and with "
          "a name of its own if the copy stays. If all stores come from backups, or no server will "
-         "ever use another copy of this one, remove " +
-         owner_file_ + " and start again: what was stored since it was copied may then be lost";
+         "ever use another copy of this one, run '" +
+         confirm_command_ +
+         "' and restart this server: what was stored since it was copied may then be lost";
 }
 
 }  // namespace martlet::cluster

@@ -30,10 +30,13 @@ struct StoreOwner {
 /// What the files of a store say about who may serve it. A value.
 struct Ownership {
   IncarnationRecord record = {};
-  bool moved = false;           // it is a member's, and was last run in another place
-  std::string other_name = {};  // under which that was; empty: under this server's
-  std::string owner_file = {};  // for the log
-  bool is_forced = false;       // it is chosen, and told not to wait for missing stores
+  bool moved = false;                // other servers know it, and it was last run in another place
+  std::string other_name = {};       // under which that was; empty: under this server's
+  std::string confirm_command = {};  // for the log
+  bool confirms_stores = false;      // the setting
+  // What an operator has said about this start.
+  bool is_confirmed = false;
+  bool skips_missing = false;
 
   /// Whether its streams may be loaded before the other servers have answered.
   bool may_load() const { return !moved && !record.outdated; }
@@ -65,6 +68,9 @@ class OwnerCheck {
   void Serve();
   /// The store votes in Raft groups.
   void SetMember() { is_member_ = true; }
+  /// See IncarnationRecord::is_new_holder. It counts only for a store without a history.
+  void SetNewHolder() { is_new_holder_ |= record_.history.empty(); }
+  bool is_new_holder() const { return is_new_holder_; }
   void RememberHolder(KnownHolder holder) { holder_ = std::move(holder); }
 
   /// Call it after any change, and at NextTimer().
@@ -93,6 +99,8 @@ class OwnerCheck {
  private:
   struct Answers;
 
+  /// Only an operator can tell whether the store is all that its original had.
+  bool awaits_operator() const { return !other_name_.empty() || (moved_ && confirms_stores_); }
   Answers Gather(std::string_view own_id, std::span<const Neighbour> others) const;
   bool OutlastsAnyRoute(const Answers& answers, uint64_t now_ms);
   bool AwaitsOthers(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms);
@@ -105,8 +113,10 @@ class OwnerCheck {
   StoreId store_;
   bool moved_;
   std::string other_name_;
-  std::string owner_file_;
-  bool is_forced_;
+  std::string confirm_command_;
+  bool confirms_stores_;
+  bool skips_missing_;
+  bool is_new_holder_;
   bool is_member_ = false;
   size_t missing_stores_ = 0;  // for which a chosen store waits
   base::Random random_;
@@ -119,6 +129,7 @@ class OwnerCheck {
   bool wants_incarnation_ = false;
   bool has_failed_ = false;  // to write the last record
   bool is_waiting_ = false;
+  bool is_alone_ = false;  // it waits for any witness
   // UINT64_MAX: it is not so.
   uint64_t began_ms_ = UINT64_MAX;  // this phase
   uint64_t witnessed_since_ms_ = UINT64_MAX;

@@ -40,17 +40,16 @@ void StreamHost::Start() {
   role_ = Role::kElsewhere;
   elsewhere_ = at_start_.elsewhere;
   some_elsewhere_ = true;
-  core_.Say(LogLevel::kWarning,
-            "JetStream waits for server " + elsewhere_ +
-                ", which has the streams of this cluster. If it is gone for good, remove " +
-                at_start_.elsewhere_files + " and start again");
 }
 
 StreamHostView StreamHost::view() const {
   return {.decided = role_ != Role::kUndecided,
           .member = role_ == Role::kMember,
           .elsewhere = role_ == Role::kElsewhere ? elsewhere_ : std::string(),
-          .conflict = owner_.is_blocked() ? owner_.Explain() : conflict_};
+          .conflict = owner_.is_blocked() ? owner_.Explain() : conflict_,
+          .waiting = IsHolderAway() || (!logged_obstacle_.empty() && !owner_.is_blocked())
+                         ? WaitingReason()
+                         : std::string()};
 }
 
 uint64_t StreamHost::NextTimer() const {
@@ -61,6 +60,7 @@ uint64_t StreamHost::NextTimer() const {
 
 void StreamHost::OnOwnStreams(bool any) {
   if (role_ == Role::kMember || !is_verified_) return;
+  if (any && !some_) owner_.SetNewHolder();
   some_ = any;
   if (any && role_ != Role::kHere) BeHere();  // it was created just before the server stood aside
 }
@@ -113,7 +113,13 @@ void StreamHost::StepFounding() {
                   .awaits_lineage = remembers && holder.name == elsewhere_ ? holder.lineage : 0,
                   .routes = neighbours_.ListedRoutes(),
                   .unverified = !is_verified_,
-                  .copies = owner_.notice()},
+                  .copies = owner_.notice(),
+                  .is_empty = !some_ && owner_.record().history.empty(),
+                  .is_new_holder = owner_.is_new_holder(),
+                  .may_be_alone = settings.has_uplinks,
+                  .confirms_stores = at_start_.ownership.confirms_stores,
+                  .skips_missing = at_start_.ownership.skips_missing,
+                  .confirm_command = at_start_.ownership.confirm_command},
                  neighbours_.ForFounding(), core_.now_ms());
   if (auto record = founding_.TakeUnsaved()) core_.Do(SaveStoreRecord{*std::move(record)});
 }
@@ -150,7 +156,7 @@ void StreamHost::CheckOwner() {
 
 void StreamHost::Serve() {
   is_verified_ = true;
-  is_stopped_ = false;
+  if (std::exchange(is_stopped_, false)) some_ = at_start_.some;
   if (founding_.record().cluster == 0) return BeHere();
   role_ = Role::kMember;
   core_.set_jetstream(true);
@@ -285,25 +291,42 @@ void StreamHost::TellEngine() {
   core_.Do(std::move(routes));
 }
 
+bool StreamHost::IsHolderAway() const {
+  return role_ == Role::kElsewhere && std::ranges::none_of(neighbours_.all(), [&](const auto& one) {
+           return one.second.name == elsewhere_ && one.second.claim != Claim::kNone;
+         });
+}
+
+// Empty: it does not wait, or only for a moment.
+std::string StreamHost::WaitingReason() const {
+  const std::string way_out =
+      "run '" + at_start_.ownership.confirm_command + " --without-missing' and restart this server";
+  const std::string waits = "JetStream waits for its cluster: ";
+  if (owner_.is_blocked())
+    return owner_.phase() == StorePhase::kRefused ? "" : waits + owner_.Explain();
+  if (founding_.is_stuck())
+    return waits + founding_.obstacle() + ". If its store is gone for good, " + way_out;
+  if (IsHolderAway()) {
+    return "JetStream waits for server " + elsewhere_ +
+           ", which has the streams of this cluster. If it is gone for good, " + way_out +
+           ": the cluster then begins without streams";
+  }
+  const bool has_obstacle = role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait &&
+                            !founding_.obstacle().empty();
+  return has_obstacle ? waits + founding_.obstacle() : "";
+}
+
 void StreamHost::LogWaiting() {
-  const bool awaits_owner = owner_.is_blocked() && owner_.phase() != StorePhase::kRefused;
-  const std::string obstacle = awaits_owner ? owner_.Explain() : founding_.obstacle();
-  const bool waits = awaits_owner || founding_.is_stuck() ||
-                     (role_ == Role::kUndecided && founding_.verdict() == Verdict::kWait);
-  if (!waits || obstacle.empty() || obstacle == logged_obstacle_) {
+  std::string reason = WaitingReason();
+  if (reason.empty() || reason == logged_obstacle_) {
     logs_at_ms_ = UINT64_MAX;
     return;
   }
   logs_at_ms_ = std::min(logs_at_ms_, core_.now_ms() + kQuietMs);
   if (core_.now_ms() < logs_at_ms_) return;
   logs_at_ms_ = UINT64_MAX;
-  logged_obstacle_ = obstacle;
-  std::string text = "JetStream waits for its cluster: " + obstacle;
-  if (founding_.is_stuck()) {
-    text +=
-        ". If its store is gone for good, remove " + at_start_.record_files + " and start again";
-  }
-  core_.Say(LogLevel::kWarning, std::move(text));
+  logged_obstacle_ = reason;
+  core_.Say(LogLevel::kWarning, std::move(reason));
 }
 
 // An upgrade --------------------------------------------------------------------------------------

@@ -19,8 +19,7 @@ namespace martlet::cluster {
 /// server, and clients of the others reach it through the routes:
 ///
 /// - A server that has streams serves them once its OwnerCheck agrees. Any other waits briefly, and
-/// stands
-///   aside if another server in the cluster serves JetStream.
+///   stands aside if another server in the cluster serves JetStream.
 /// - A server that stands aside for one with streams records that on its disk. If it is started
 ///   alone, it still waits for that server, so that no client creates a stream a second time.
 ///
@@ -72,6 +71,8 @@ class StreamHost {
   void Relay();
   std::string Refusal() const;
   void TellEngine();
+  bool IsHolderAway() const;
+  std::string WaitingReason() const;
   void LogWaiting();
 
   MeshCore& core_;

@@ -53,6 +53,11 @@ std::vector<std::string> Adjustments(const Options& options) {
   range("cluster.connect_retries", cluster.connect_retries, 0, Limits::max());
   range("gateway.connect_retries", options.gateway.connect_retries, 0, Limits::max());
   AddGatewayAdjustments(options, lines);
+  if (options.jetstream.enabled && cluster.port != 0 && options.server_name.empty()) {
+    lines.emplace_back(
+        "server_name is not set, so a new cluster does not replicate: one server holds all "
+        "streams");
+  }
 
   const auto unused = [&lines](bool is_unused, const std::string& key, const char* why) {
     if (is_unused) lines.push_back(key + " has no effect " + why);

@@ -47,6 +47,12 @@ std::string CheckJetStream(const Options& options) {
   if (std::string wrong = CheckStreamShards(options.jetstream.shards); !wrong.empty()) return wrong;
   if (options.jetstream.enabled && options.jetstream.parallel_writes && options.cluster.port == 0)
     return "jetstream parallel_writes requires a cluster: remove it on a single server";
+  if (options.jetstream.enabled && options.jetstream.confirm_stores) {
+    if (options.cluster.port == 0)
+      return "jetstream confirm_stores requires a cluster: remove it on a single server";
+    if (options.server_name.empty())
+      return "jetstream confirm_stores requires a server_name, by which a store is recognized";
+  }
   if (options.jetstream.offload != OffloadOptions()) {
     const auto location = bucket::ParseLocation(options.jetstream.offload);
     if (!location.ok()) return std::string(location.status().message());

@@ -56,6 +56,9 @@ struct Membership {
   uint64_t cluster = 0;
   uint64_t server = 0;  // a raft::ServerId
   bool founds = false;  // it begins as the only member, and the others join it
+  // What an operator has said about this start of the store.
+  bool is_confirmed = false;
+  bool skips_missing = false;
 };
 
 /// Thread: that of the engine.

@@ -95,6 +95,8 @@ std::string_view ClusterError(const ServerSnapshot& server) {
   if (!server.cluster->streams_decided) {
     return "JetStream has not established contact with a meta leader";
   }
+  if (!server.cluster->streams_elsewhere.empty() && !server.cluster->streams_waiting.empty())
+    return server.cluster->streams_waiting;
   if (server.stream_details == nullptr) return {};
   return server.stream_details->meta_error;
 }

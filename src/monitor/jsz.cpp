@@ -28,6 +28,7 @@ void WriteConfig(const ServerSnapshot& server, json::Writer& json) {
   json.OptionalMember("domain", options.domain);
   json.OptionalMember("unique_tag", options.unique_tag);
   json.OptionalMember("parallel_writes", options.parallel_writes);
+  json.OptionalMember("confirm_stores", options.confirm_stores);
   json.OptionalMember("replica_reads", options.replica_reads);
   json.OptionalMember("strict", options.enabled && options.strict);
   json.EndObject();

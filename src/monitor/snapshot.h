@@ -174,6 +174,7 @@ struct ClusterSnapshot {
   std::string streams_elsewhere;      // the other server that has them
   bool streams_replicated = false;    // this server is a member
   std::string streams_conflict = {};  // how the servers disagree; empty: they do not
+  std::string streams_waiting = {};   // why no JetStream is in reach, and the way out
   // It verifies signatures, so only the page that needs it calls it.
   std::function<void(std::vector<metrics::Diagnosis>&)> diagnose_credentials = {};
 };

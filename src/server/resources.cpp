@@ -36,7 +36,7 @@ std::string Server::Acquire(Resources& resources) {
       return "Can't start JetStream: " + std::string(opened.status().message());
     }
     disk = *std::move(opened);
-    auto streams = shard::ReadStreamsAtStart(*disk, jetstream.store_dir, options_.cluster.port != 0,
+    auto streams = shard::ReadStreamsAtStart(*disk, jetstream, options_.cluster.port != 0,
                                              /*is_upgrade=*/false, options_.server_name);
     if (!streams.ok()) {
       return "Can't start JetStream: " + std::string(streams.status().message());
@@ -125,9 +125,8 @@ std::string Server::Inherit(Resources& resources) {
   auto opened = shard::ReopenStore(options_.jetstream, std::move(lock), *log_);
   if (!opened.ok()) return "Can't start JetStream: " + std::string(opened.status().message());
   disk = *std::move(opened);
-  auto streams =
-      shard::ReadStreamsAtStart(*disk, options_.jetstream.store_dir, process.cluster >= 0,
-                                /*is_upgrade=*/true, options_.server_name);
+  auto streams = shard::ReadStreamsAtStart(*disk, options_.jetstream, process.cluster >= 0,
+                                           /*is_upgrade=*/true, options_.server_name);
   if (!streams.ok()) return "Can't start JetStream: " + std::string(streams.status().message());
   cluster.streams = *std::move(streams);
   return {};

@@ -298,6 +298,7 @@ absl::Status Server::MakeControl(Running& running, Resources& resources, base::U
     shared.streams_wait =
         !streams.ownership.may_load() || (!streams.some && streams.store.cluster == 0);
     shared.store_record = streams.store;
+    shared.store_ownership = streams.ownership;
     shared.frame_lanes =
         std::vector<shard::FrameLanes>(size_t{open} * (running.interconnect.shards() - open));
   }

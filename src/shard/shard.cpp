@@ -109,6 +109,7 @@ void Shard::Begin() {
 
 void Shard::Run(const std::function<void()>& begun) {
   Begin();
+  if (streams_ != nullptr) streams_->SetOwnership(shared_.store_ownership);
   if (streams_ != nullptr && !shared_.streams_wait) streams_->Open(shared_.store_record);
   if (begun) begun();
   for (;;) {

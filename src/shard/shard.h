@@ -80,7 +80,8 @@ struct Shared {
   std::unique_ptr<jetstream::Directory> streams;  // null without JetStream
   /// JetStream begins when the cluster has decided that it is to run here.
   bool streams_wait = false;
-  cluster::StoreRecord store_record = {};  // at the start
+  cluster::StoreRecord store_record = {};   // at the start
+  cluster::Ownership store_ownership = {};  // the same
   /// By stream shard, and then by shard with connections; empty unless JetStream runs in a cluster.
   std::vector<FrameLanes> frame_lanes = {};
   /// Stream shards set it before they send an offer; the control shard reads it for each accept.

@@ -142,7 +142,7 @@ def test_an_empty_store_does_not_replace_the_holder(own, replicates, make, last_
         emptied.end()
         shutil.rmtree(store_of(emptied))
         emptied.start()
-        advice = "remove martlet/elsewhere.* from the store_dir" if last_top else "If it is gone for good, restart"
+        advice = "confirm STORE_DIR --without-missing' on" if last_top else "If it is gone for good, restart"
         wait_for(lambda: advice in emptied.log(since_start=True), emptied.log)
         assert health(emptied) == 503
         if holder_returns:

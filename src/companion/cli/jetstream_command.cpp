@@ -180,7 +180,8 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
 
 void AddJetStreamCommand(CLI::App& app, Program& program) {
   auto flags = std::make_shared<ImportFlags>();
-  CLI::App* jetstream = app.add_subcommand("jetstream", "Take over the streams of a nats-server");
+  CLI::App* jetstream =
+      app.add_subcommand("jetstream", "Take over the streams of a nats-server, or confirm a store");
   jetstream->require_subcommand(1);
   CLI::App* command = jetstream->add_subcommand(
       "import",
@@ -199,6 +200,7 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
                     "For a cluster: keep the replica counts, instead of reducing them to one");
   command->callback([&program, flags] { program.run = [flags] { return Import(*flags); }; });
   AddMigrateCommand(*jetstream, program);
+  AddConfirmCommand(*jetstream, program);
 }
 
 }  // namespace martlet::cli

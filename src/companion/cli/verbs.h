@@ -25,6 +25,7 @@ void AddDiagnoseCommands(CLI::App& app, Program& program);
 void AddDoctorCommand(CLI::App& app, Program& program);
 void AddTuneCommand(CLI::App& app, Program& program);
 void AddJetStreamCommand(CLI::App& app, Program& program);
+void AddConfirmCommand(CLI::App& jetstream, Program& program);
 void AddMigrateCommand(CLI::App& jetstream, Program& program);
 void AddSimCommand(CLI::App& app, Program& program);
 

@@ -471,7 +471,8 @@ monitor::ServerSnapshot Inquiries::Look() {
                .streams_decided = streams.decided,
                .streams_elsewhere = std::move(streams.elsewhere),
                .streams_replicated = streams.member,
-               .streams_conflict = std::move(streams.conflict)};
+               .streams_conflict = std::move(streams.conflict),
+               .streams_waiting = std::move(streams.waiting)};
     cluster->diagnose_credentials = [this](std::vector<metrics::Diagnosis>& out) {
       DiagnoseRouteCredentials(cluster_->mesh(), cluster_->settings(),
                                settings_->listeners.route_tls, unix_times_.Of(loop_.Now()), out);

@@ -87,6 +87,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.compression.rtt_thresholds = from.rtt_thresholds;
   settings.accounts = AccountNames(options);
   settings.shares_streams = subject::SharesStreams(options);
+  settings.has_uplinks = options.gateway.port != 0 || !options.leafnodes.remotes.empty();
   settings.awaits_mesh = AwaitsMesh(options);
   return settings;
 }

@@ -44,6 +44,7 @@ class Cluster {
 
   EngineContext& engine() const { return engine_; }
   ServerId self() const { return membership_.server; }
+  const Membership& membership() const { return membership_; }
   /// Another one after each start, which tells the others that its replicas in memory are gone.
   uint64_t run() const { return run_; }
   /// After an upgrade they are not; and all shards have the run of the first.

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/store_replacement.h"
 
 namespace martlet::jetstream {
 
@@ -33,7 +34,8 @@ bool MetaRescue::MustBeginUnasked() const {
     const std::string name = cluster_.state().NameOf(raft::ServerOf(voter));
     const auto has_its_name = [&](ServerId id) {
       const note::Status* const status = cluster_.servers().StatusOf(id);
-      return status != nullptr && status->server.name == name;
+      return status != nullptr && status->server.name == name &&
+             !LacksConfirmation(*status, cluster_.engine().settings.options.confirm_stores);
     };
     if (std::ranges::none_of(online, has_its_name)) return false;
   }

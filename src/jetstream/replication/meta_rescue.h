@@ -14,7 +14,8 @@ class Cluster;
 
 /// Of the servers that are online, the one with the latest state founds a new group, and the others
 /// join it. That happens on an operator's request, or unasked when the servers of all missing
-/// voters are back with other stores, so that nobody is left to wait for.
+/// voters are back with other stores, so that nobody is left to wait for. With `confirm_stores`, an
+/// operator must have confirmed those.
 ///
 /// Ownership: the cluster's.
 /// Thread:    that of the engine, in the turn of the meta strand.

@@ -93,6 +93,19 @@ struct Store {
   }
 };
 
+/// A store that is kept out until an operator confirms it.
+struct Unconfirmed {
+  using IsObject = void;
+  ServerId id = 0;
+  std::string reason;
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("id", self.id);
+    field("reason", self.reason);
+  }
+};
+
 /// To all, twice a second. The meta leader enters a server by it.
 struct Status {
   using IsObject = void;
@@ -114,8 +127,11 @@ struct Status {
   bool takes_transfers = false;    // and recorded pull requests; 0.1.0 does not
   std::vector<Store> stores = {};  // as of `meta_revision`; 0.2.0 does not say
   base::MemoryLevel memory_level = base::MemoryLevel::kEnough;
-  bool takes_durable_changes = false;  // 0.2.0 does not
-  bool sends_receipts = false;         // and takes them; 0.2.0 does not
+  bool takes_durable_changes = false;         // 0.2.0 does not
+  bool sends_receipts = false;                // and takes them; 0.2.0 does not
+  bool confirms_stores = false;               // its setting
+  bool is_confirmed = false;                  // its store, by an operator
+  std::vector<Unconfirmed> unconfirmed = {};  // they have no meta state to tell them why
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -143,6 +159,9 @@ struct Status {
     field("memory_level", self.memory_level);
     field("takes_durable_changes", self.takes_durable_changes);
     field("sends_receipts", self.sends_receipts);
+    field("confirms_stores", self.confirms_stores);
+    field("is_confirmed", self.is_confirmed);
+    field("unconfirmed", self.unconfirmed);
   }
 };
 

@@ -21,6 +21,13 @@ bool RejoinCheck::HasHeardEnough() const {
   return heard > 1 && 2 * heard > servers;
 }
 
+bool RejoinCheck::AwaitsMajority() const {
+  if (!cluster_.engine().settings.options.confirm_stores || cluster_.membership().skips_missing)
+    return false;
+  const ServerRecord* const own = cluster_.state().FindServer(cluster_.self());
+  return own == nullptr || own->run != cluster_.run();
+}
+
 uint64_t RejoinCheck::LeadsNotBefore() {
   if (leads_not_before_ == UINT64_MAX)
     leads_not_before_ = HasHeardEnough() ? 0 : cluster_.engine().timers.now() + kTimeoutMs;
@@ -45,7 +52,9 @@ void RejoinCheck::Update() {
   const bool ends_wait =
       leads_not_before_ != 0 && leads_not_before_ != UINT64_MAX && HasHeardEnough();
   if (ends_wait) leads_not_before_ = 0;
-  if (std::exchange(is_outside_, is_outside) != is_outside || ends_wait)
+  const bool has_majority_now =
+      std::exchange(awaited_majority_, AwaitsMajority()) && !awaited_majority_;
+  if (std::exchange(is_outside_, is_outside) != is_outside || ends_wait || has_majority_now)
     cluster_.replicas().PokeAll();
 }
 

@@ -20,8 +20,9 @@ class RejoinCheck {
 
   explicit RejoinCheck(Cluster& cluster) : cluster_(cluster) {}
 
-  /// It is no member, or has joined again in a meta state that it lacks yet. No replica may lead.
-  bool is_outside() const { return is_outside_; }
+  /// It is no member, has joined again in a meta state that it lacks yet, or awaits a majority. No
+  /// replica may lead.
+  bool is_outside() const { return is_outside_ || AwaitsMajority(); }
   /// The earliest time at which a stream may begin. The first call starts the timeout.
   uint64_t LeadsNotBefore();
   /// A status has arrived, or the servers of the meta state have changed.
@@ -29,10 +30,13 @@ class RejoinCheck {
 
  private:
   bool HasHeardEnough() const;
+  /// With `confirm_stores`, until the meta group has committed this start.
+  bool AwaitsMajority() const;
 
   Cluster& cluster_;
   uint64_t leads_not_before_ = UINT64_MAX;
   bool is_outside_ = false;
+  bool awaited_majority_ = false;  // at the last Update()
 };
 
 }  // namespace martlet::jetstream

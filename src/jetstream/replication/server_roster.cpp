@@ -7,6 +7,7 @@
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
+#include "jetstream/replication/store_replacement.h"
 
 namespace martlet::jetstream {
 
@@ -159,6 +160,29 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   cluster_.status().MarkOutdated();
   engine_.host.WantWork();
   for (const auto& [key, replica] : cluster_.replicas().all()) replica->succession.Rebalance();
+}
+
+std::string ServerRoster::WhyUnconfirmed(const note::Status& newcomer) const {
+  const MetaState& state = cluster_.state();
+  if (!LacksConfirmation(newcomer, engine_.settings.options.confirm_stores)) return {};
+  const ServerRecord* const predecessor = FindPredecessor(state, newcomer.server);
+  if (predecessor == nullptr) return {};
+  const std::vector<ServerId> online = Online();
+  if (const Assignment* const stream = FindStreamThatNeeds(state, predecessor->id(), online))
+    return "stream '" + stream->key.Label() + "' may have messages only there";
+  int64_t lead = 0;  // of the recorded stores that are online over the others
+  for (const auto& [id, server] : state.servers()) {
+    if (server.removed_ns == 0) lead += IsOnline(id) ? 1 : -1;
+  }
+  return lead > 0 ? "" : "too few of the recorded stores are online to confirm this one";
+}
+
+bool ServerRoster::RescuesUnasked(const Assignment& stream) const {
+  std::vector<const note::Status*> peers;
+  for (const ServerId id : stream.Servers()) {
+    if (const note::Status* const status = StatusOf(id)) peers.push_back(status);
+  }
+  return MayRescueUnasked(stream, peers, engine_.settings.options.confirm_stores);
 }
 
 bool ServerRoster::AllTakeDurableChanges() const {

@@ -43,6 +43,11 @@ class ServerRoster {
     const note::Status* const status = StatusOf(server);
     return status == nullptr || status->takes_transfers;
   }
+  /// Why that store may not replace the one that is recorded under its name until an operator has
+  /// confirmed it, as the end of a sentence. Empty: it may, or there is none.
+  std::string WhyUnconfirmed(const note::Status& newcomer) const;
+  /// See MayRescueUnasked().
+  bool RescuesUnasked(const Assignment& stream) const;
   /// Whether all members are online to stay, and understand a DurableChange.
   bool AllTakeDurableChanges() const;
   /// The highest among the other voters that are short, and could lead.

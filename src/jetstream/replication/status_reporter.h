@@ -1,7 +1,9 @@
 // What a server tells the others of itself.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "jetstream/engine_context.h"
 #include "jetstream/replication/notes.h"
@@ -28,10 +30,14 @@ class StatusReporter {
   /// Of all shards. REQUIRES: the cluster is started.
   ShardStatus ServerStatus() const;
   void OnShardStatus(unsigned shard, const ShardStatus& status);
+  /// Why the members keep this store out, with the ways out. Empty: none of them says so.
+  std::string WhyKeptOut() const;
 
  private:
   ShardStatus OwnStatus() const;
   void SendStatus();
+  std::vector<note::Unconfirmed> FindUnconfirmed() const;
+  void LogKeptOut();
   /// Gives a shard that has just started all that the first one has shared.
   void Introduce(unsigned shard);
 
@@ -39,6 +45,7 @@ class StatusReporter {
   EngineContext& engine_;
   base::MemoryLevel memory_level_ = base::MemoryLevel::kEnough;
   bool is_outdated_ = true;
+  uint64_t logs_at_ms_ = UINT64_MAX;  // that it is kept out; 0: it has
 };
 
 }  // namespace martlet::jetstream

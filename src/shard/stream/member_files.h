@@ -23,11 +23,20 @@ inline constexpr const char* kMemberRecord = "member";
 /// Returns an empty record if there is none. What it returns is durable. `root` is for errors.
 absl::StatusOr<cluster::StoreRecord> ReadStoreRecord(store::Disk& disk, const std::string& root);
 
+/// The server that starts on a store. A value.
+struct Claimant {
+  std::string server_name = {};
+  bool is_upgrade = false;
+  bool confirms_stores = false;
+  int64_t now_seconds = 0;  // since 1970
+};
+
 /// Reads the incarnations, and compares the file `owner` with this server. That file then names
-/// this server, unless the store has moved: then the next MemberFiles::Save() records it.
+/// this server, unless the store has moved: then the next MemberFiles::Save() records it. An
+/// operator's confirmation is applied and used up, which may change `record`.
 absl::StatusOr<cluster::Ownership> ClaimStore(store::Disk& disk, const std::string& root,
-                                              const cluster::StoreRecord& record,
-                                              const std::string& server_name, bool is_upgrade);
+                                              cluster::StoreRecord& record,
+                                              const Claimant& claimant);
 
 /// Writes those checkpoints on fibers of its own, in the order of the calls.
 ///

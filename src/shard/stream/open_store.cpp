@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/memory_limit.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
@@ -120,10 +121,10 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
 }
 
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir,
+                                                           const JetStreamOptions& options,
                                                            bool is_clustered, bool is_upgrade,
                                                            const std::string& server_name) {
-  const std::string root = OrDefault(store_dir) + "/martlet";
+  const std::string root = OrDefault(options.store_dir) + "/martlet";
   const auto failed = [&] {
     return absl::UnavailableError("cannot read " + root + ": " + disk.error());
   };
@@ -132,8 +133,6 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
   found.enabled = true;
   found.replicates = raft::IsAvailable();
   found.entropy = std::uniform_int_distribution<uint64_t>()(entropy);
-  found.elsewhere_files = root + "/" + kElsewhere + ".*";
-  found.record_files = root + "/" + kMemberRecord + ".*";
   absl::StatusOr<cluster::StoreRecord> record = ReadStoreRecord(disk, root);
   if (!record.ok()) return record.status();
   found.store = *std::move(record);
@@ -149,7 +148,11 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
     }
   }
   if (!is_clustered) return found;
-  auto ownership = ClaimStore(disk, root, found.store, server_name, is_upgrade);
+  auto ownership = ClaimStore(disk, root, found.store,
+                              {.server_name = server_name,
+                               .is_upgrade = is_upgrade,
+                               .confirms_stores = options.confirm_stores,
+                               .now_seconds = base::UnixNanoseconds() / 1'000'000'000});
   if (!ownership.ok()) return ownership.status();
   found.ownership = *std::move(ownership);
   if (!found.ownership.may_load() || found.store.cluster != 0 || is_upgrade) return found;

@@ -30,7 +30,7 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
 /// Reads from the directory what this server is in its cluster. Fails for the store of a member if
 /// this server cannot be one. After an upgrade it looks for no streams: the mesh knows of them.
 absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
-                                                           const std::string& store_dir,
+                                                           const JetStreamOptions& options,
                                                            bool is_clustered,
                                                            bool is_upgrade = false,
                                                            const std::string& server_name = {});

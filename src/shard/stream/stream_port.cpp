@@ -134,7 +134,11 @@ void StreamPort::StartEngine(const cluster::StoreRecord& record) {
   SetAccounts();
   if (record.cluster != 0) {
     membership_ = record;
-    engine_->Join({.cluster = record.cluster, .server = record.store, .founds = record.founds});
+    engine_->Join({.cluster = record.cluster,
+                   .server = record.store,
+                   .founds = record.founds,
+                   .is_confirmed = ownership_.is_confirmed,
+                   .skips_missing = ownership_.skips_missing});
   }
 }
 

@@ -48,6 +48,8 @@ class StreamPort final : public session::Service, private jetstream::Host {
              jetstream::Directory& directory, unsigned first_shard, std::span<FrameLanes> lanes,
              std::function<void(unsigned shard)> wake);
 
+  /// What an operator has said about this start. Before all else.
+  void SetOwnership(const cluster::Ownership& ownership) { ownership_ = ownership; }
   /// Returns when its streams of earlier runs are loaded. It joins the cluster of `record`, if any.
   /// After an upgrade it returns at once, and they are loaded in later turns. After a start in a
   /// cluster, their messages wait until the mesh says whether the store may be served.
@@ -196,6 +198,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   const std::function<void(unsigned shard)> wake_;
   FramePort frames_;
   RaftPeers peers_;
+  cluster::Ownership ownership_;
   cluster::StoreRecord membership_;  // once the engine has joined
   cluster::StreamRoutes routes_;
   bool knows_routes_ = false;         // the control shard has sent them

@@ -3,8 +3,10 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
+import subprocess
 import threading
 
 from harness import PATIENCE_SECONDS, Server, expect_delivery, free_port, wait_for
@@ -72,25 +74,36 @@ class Member(Server):
         details = self.json("/jsz?streams=true&consumers=true").get("account_details", [])
         return {stream["name"]: stream for account in details for stream in account.get("stream_detail", [])}
 
+    def follow_advice(self, martlet):
+        """Runs the last command that its log has named, and restarts it."""
+        words = re.findall(r"run 'martlet ([^']+)'", self.log())[-1].split()
+        subprocess.run([*martlet, *words], check=True, capture_output=True, timeout=PATIENCE_SECONDS)
+        self.end()
+        self.start()
+
     def wait_for_log(self, text):
         wait_for(lambda: text in self.log(since_start=True), lambda: f"{text!r} from {self}: {self.log()[-2000:]}")
 
 
 class Cluster:
     """`each` has the arguments of Member for each server, and `common` those for all. With `relayed`, all routes
-    pass through `relays`."""
+    pass through `relays`. With `from_seed`, they list only the first server."""
 
-    def __init__(self, command, each, relayed=False, **common):
+    def __init__(self, command, each, relayed=False, from_seed=False, started=True, **common):
         self.members, self.clients = [], []
         self.app, self.system = self.client(), self.client(user="sys")
         ports = [free_port() for _ in each]
         self.relays = {port: Relay(port) for port in ports if relayed}
         routes = [relay.port for relay in self.relays.values()] or ports
+        routes = routes[:1] if from_seed else routes
         try:
             for number, (port, own) in enumerate(zip(ports, each, strict=True), 1):
                 self.members.append(Member(command, f"n{number}", port, routes, relay=self.relays.get(port),
                                            **{**common, **own}))
-            for member in self.members:
+                if not started:
+                    self.members[-1].wait_ready()
+                    self.members[-1].wipe()
+            for member in self.members if started else []:
                 member.wait_ready()
             self.wait_until_healthy()
         except BaseException:

@@ -36,10 +36,10 @@ def disguise_move(member):
     owner.write_text(re.sub(r" \d+\n", f" {owner.parent.stat().st_ino}\n", owner.read_text(), count=1))
 
 
-def follow_advice(member):
-    """Removes the file that the log names."""
+def remove_owner(member):
+    """How 0.3.0 told operators to confirm a store."""
     member.end()
-    os.remove(re.findall(r"remove (\S+) and start again", member.log())[-1])
+    (member.store / "martlet/owner").unlink()
     member.start()
 
 
@@ -243,8 +243,8 @@ def test_a_copy_on_an_identical_host_leaves_the_original_alone(twin, new_cluster
     assert "not served" not in original.log()
 
 
-@pytest.mark.parametrize("way_out", ["empty", "choose"])
-def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, way_out):
+@pytest.mark.parametrize("way_out", ["empty", "choose", "remove owner"])
+def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, martlet, way_out):
     cluster, sent = with_own_stream(new_cluster)
     member = cluster.members[0]
     member.end()
@@ -260,15 +260,17 @@ def test_a_store_from_an_old_backup_is_served_only_as_the_log_says(new_cluster, 
         del sent["ONE"]
         member.start()
         cluster.app.change_when_accepted("STREAM.DELETE.ONE")
+    elif way_out == "choose":
+        member.follow_advice(martlet)
     else:
-        follow_advice(member)
+        remove_owner(member)
     cluster.wait_until_healthy()
     fill_and_check(cluster, sent)
     cluster.check_copies("S", sent["S"])
 
 
 @pytest.mark.parametrize("returns", [True, False])
-def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster, returns):
+def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster, martlet, returns):
     cluster = new_cluster()
     current, lagging, restored = cluster.members
     cluster.app.add_stream("S")
@@ -284,7 +286,7 @@ def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster, 
     restored.start()
     restored.wait_for_log(OUTDATED)
     current.end()
-    follow_advice(restored)
+    restored.follow_advice(martlet)
     lagging.start()
     restored.wait_for_log("waits for 1 of the other stores")
     with pytest.raises(Unanswered):
@@ -292,12 +294,12 @@ def test_a_chosen_backup_forms_no_majority_with_a_member_that_lags(new_cluster, 
     if returns:
         cluster.revive()
     else:
-        follow_advice(restored)
+        restored.follow_advice(martlet)
         cluster.wait_until_healthy()
     cluster.check_copies("S", sent | later if returns else sent)
 
 
-def test_of_backups_that_were_taken_in_turn_the_latest_goes_on(new_cluster):
+def test_of_backups_that_were_taken_in_turn_the_latest_goes_on(new_cluster, martlet):
     cluster, sent = with_own_stream(new_cluster)
     for member in cluster.members:
         sent["S"] |= cluster.app.fill("S", 1)
@@ -313,7 +315,7 @@ def test_of_backups_that_were_taken_in_turn_the_latest_goes_on(new_cluster):
     for member in cluster.members:
         member.wait_for_log("If all stores come from backups")
     for member in cluster.members:
-        follow_advice(member)
+        member.follow_advice(martlet)
     cluster.wait_until_healthy()
     fill_and_check(cluster, sent)
     cluster.check_copies("S", sent["S"])
@@ -335,7 +337,7 @@ def test_the_store_of_a_removed_server_joins_under_another_name(new_cluster):
     cluster.check_copies("S", sent)
 
 
-def test_damaged_incarnations_are_removed_as_the_log_says(new_cluster):
+def test_damaged_incarnations_are_replaced_as_the_log_says(new_cluster, martlet):
     cluster, sent = with_own_stream(new_cluster)
     member = cluster.members[0]
     member.end()
@@ -343,17 +345,14 @@ def test_damaged_incarnations_are_removed_as_the_log_says(new_cluster):
     for file in files:
         file.write_bytes(b"damage")
     ended = subprocess.run(member.command + member.args, capture_output=True, text=True, timeout=30, check=False)
-    assert ended.returncode == 1 and "incarnations.* are damaged: remove them" in ended.stderr
-    for file in files:
-        file.unlink()
+    assert ended.returncode == 1 and "incarnations.* are damaged" in ended.stderr
+    subprocess.run([*martlet, *re.search(r"run 'martlet ([^']+)'", ended.stderr)[1].split()], check=True, timeout=30)
     member.start()
-    member.wait_for_log(OUTDATED)
-    follow_advice(member)
     cluster.wait_until_healthy()
     fill_and_check(cluster, sent)
 
 
-def test_a_moved_store_runs_alone_as_the_log_says(new_cluster):
+def test_a_moved_store_runs_alone_as_the_log_says(new_cluster, martlet):
     cluster, sent = with_own_stream(new_cluster)
     for member in cluster.members:
         member.end()
@@ -363,7 +362,7 @@ def test_a_moved_store_runs_alone_as_the_log_says(new_cluster):
     first.wait_for_log("it was moved or copied")
     client = cluster.client(first)
     assert "it was moved or copied" in wait_for(lambda: api_error(client), "an error of JetStream")["description"]
-    follow_advice(first)
+    first.follow_advice(martlet)
     sent["ONE"] |= cluster.app.fill("ONE", 3)
     cluster.revive()
     fill_and_check(cluster, sent)
@@ -387,7 +386,7 @@ def test_all_stores_are_restored_together_and_a_majority_serves(new_cluster):
     cluster.check_copies("S", sent["S"])
 
 
-def test_a_copy_of_the_single_holder_is_not_served(twin, new_cluster):
+def test_a_copy_of_the_single_holder_is_not_served(twin, new_cluster, martlet):
     cluster = new_cluster([{}, {}, {"jetstream": None}])
     cluster.app.add_stream("ONE", 1)
     sent = {"ONE": cluster.app.fill("ONE", 3)}
@@ -403,7 +402,7 @@ def test_a_copy_of_the_single_holder_is_not_served(twin, new_cluster):
     holder.start()
     fill_and_check(cluster, sent)
     holder.end()
-    follow_advice(copy)
+    copy.follow_advice(martlet)
     wait_for(lambda: "ONE" in copy.streams(), copy.log)
     holder.start()
     check_refused(cluster, holder, "ONE.x")
@@ -437,7 +436,7 @@ def test_an_upgrade_does_not_make_the_default_store_look_moved(server, member_co
     assert owner.read_text() == before
 
 
-def test_a_server_is_renamed_as_the_log_says(new_cluster):
+def test_a_server_is_renamed_as_the_log_says(new_cluster, martlet):
     cluster = new_cluster()
     cluster.app.add_stream("S")
     sent = cluster.app.fill("S", 3)
@@ -447,8 +446,7 @@ def test_a_server_is_renamed_as_the_log_says(new_cluster):
     member.start()
     member.wait_for_log("This store is not served")
     sent |= cluster.client(member).fill("S", 3)
-    member.end()
-    os.remove(re.search(r"remove (\S+) and start again", member.log())[1])
+    member.follow_advice(martlet)
     cluster.revive()
     cluster.check_copies("S", sent)
 

@@ -31,8 +31,9 @@ enum class Lists : uint8_t {
   kPrevious,     // a chain
   kFirstThree,   // so the later ones are in no list
   kThreeOrSeed,  // the first three list each other, and the later ones only the first
+  kSeedAndItself,
 };
-constexpr uint32_t kKindsOfLists = 6;
+constexpr uint32_t kKindsOfLists = 7;
 
 /// Breaks one assumption of the protocol, to show that the simulation would notice.
 enum class Flaw : uint8_t { kNone, kDiskForgetsGrants, kSavedTooEarly, kNoIncarnations };
@@ -46,6 +47,10 @@ class FoundingWorld {
     for (uint32_t holders = OneIn(4) ? 1 + random_.Below(2) : 0; holders > 0; --holders) {
       servers_[Any()].has_streams = true;
     }
+    // A single holder of a new cluster needs no request.
+    has_new_holder_ =
+        seed % 2 == 0 && std::ranges::count(servers_, true, &Server::has_streams) == 1;
+    confirms_stores_ = seed % 3 == 0;
     hides_members_ = OneIn(2);
     crashes_one_in_ = 5 + random_.Below(40);
     cuts_one_in_ = 3 + random_.Below(30);
@@ -83,6 +88,16 @@ class FoundingWorld {
         Turn(i, true);
       }
     }
+  }
+
+  /// An outage, after which the seed returns on an empty disk and stays alone for a while.
+  bool WipeSeed() {
+    if (lists_ != Lists::kSeedAndItself) return false;
+    for (size_t i = 0; i < servers_.size(); ++i) Crash(i);
+    servers_[0] = {};
+    Start(0);
+    Pass(5000);
+    return true;
   }
 
   /// Only a server that is in all lists is missed by all.
@@ -285,6 +300,8 @@ class FoundingWorld {
         return other != by;
       case Lists::kSeed:
         return other == 0 && by != 0;
+      case Lists::kSeedAndItself:
+        return other == 0;
       case Lists::kPrevious:
         return other + 1 == by;
       case Lists::kFirstThree:
@@ -326,7 +343,10 @@ class FoundingWorld {
                          .name = server.id,
                          .replicates = true,
                          .named = true,
-                         .has_streams = server.has_streams};
+                         .has_streams = server.has_streams,
+                         .is_empty = !server.has_streams,
+                         .is_new_holder = has_new_holder_,
+                         .confirms_stores = confirms_stores_};
     if (server.owner) {
       own.unverified = server.disk.cluster != 0 && !Serves(i);
       own.copies = server.owner->notice();
@@ -367,7 +387,7 @@ class FoundingWorld {
       Write(server);
       if (flaw_ != Flaw::kSavedTooEarly) founding.OnSaved();
     }
-    if (server.has_streams && OneIn(5)) founding.Want();
+    if (server.has_streams && OneIn(5) && !has_new_holder_) founding.Want();
     if (server.owner) StepOwner(server, others, is_healed);
     founding.Step(OwnOf(i), others, now_ms_);
     single_holders_ += founding.verdict() == Founding::Verdict::kSingleHolder;
@@ -409,6 +429,8 @@ class FoundingWorld {
   const Flaw flaw_;
   Lists lists_;
   bool hides_members_;
+  bool has_new_holder_;
+  bool confirms_stores_;  // as far as founding goes
   bool writes_fail_ = false;
   size_t refusals_ = 0;  // turns
   uint32_t crashes_one_in_;
@@ -550,6 +572,18 @@ TEST(FoundingSimulation, AWipedMajorityBeginsNoSecondHistory) {
     ASSERT_EQ(world.single_holders(), single_holders) << "seed " << seed;
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
     ASSERT_EQ(world.refusals(), 0U) << "seed " << seed;
+  }
+}
+
+TEST(FoundingSimulation, AnEmptiedSeedHoldsNoStreamsAlone) {
+  for (const uint64_t seed : FoundingSeeds()) {
+    FoundingWorld world = Founded(seed, Flaw::kNone);
+    const size_t single_holders = world.single_holders();
+    if (!world.WipeSeed()) continue;
+    ASSERT_EQ(world.single_holders(), single_holders) << "seed " << seed;
+    world.RunHealed(200);
+    ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
+    ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
   }
 }
 

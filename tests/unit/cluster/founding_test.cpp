@@ -166,7 +166,84 @@ TEST_F(FoundingTest, BesideOneWhoRemembersAHolderItWaits) {
   EXPECT_FALSE(founding_.notice().asks);
   EXPECT_EQ(founding_.obstacle(),
             "server c has the streams and is not connected, as b remembers. If it is gone for "
-            "good, remove martlet/elsewhere.* from the store_dir of b and restart that server");
+            "good, run 'martlet jetstream confirm STORE_DIR --without-missing' on b and restart "
+            "that server: the cluster then begins without streams");
+}
+
+TEST_F(FoundingTest, AnEmptySeedWaitsForAnyOtherServer) {
+  list_ = "a";
+  const auto verdict = [&](bool is_empty, bool may_be_alone) {
+    own_.is_empty = is_empty;
+    own_.may_be_alone = may_be_alone;
+    Pass(60'000);
+    return founding_.verdict();
+  };
+  EXPECT_EQ(verdict(false, false), Verdict::kSingleHolder);
+  EXPECT_EQ(verdict(true, true), Verdict::kSingleHolder);
+  EXPECT_EQ(verdict(true, false), Verdict::kWait);
+  own_.named = false;
+  EXPECT_EQ(verdict(true, false), Verdict::kWait);
+  Meet("b", Neighbour::Kind::kPlain);
+  EXPECT_EQ(verdict(true, false), Verdict::kSingleHolder);
+}
+
+TEST_F(FoundingTest, ANewHolderFoundsWithTheThirdNamedServer) {
+  list_ = "a";
+  own_.has_streams = own_.is_new_holder = true;
+  Meet("b", "a").awaits = "a";
+  Meet("c", "a").named = false;
+  Pass(60'000);
+  Meet("c", "a").has_streams = true;
+  Pass(60'000);
+  Meet("c", "ad");
+  Pass(60'000);
+  EXPECT_EQ(founding_.record(), StoreRecord{.store = 1});
+  Meet("c", "a");
+  Pass(100);
+  ASSERT_TRUE(founding_.notice().asks && founding_.notice().wanted);
+  GrantOf("b");
+  GrantOf("c");
+  Pass(0);
+  EXPECT_EQ(founding_.verdict(), Verdict::kMember);
+}
+
+TEST_F(FoundingTest, AnEarlierHolderFoundsOnlyOnRequest) {
+  own_.has_streams = true;
+  Meet("b");
+  Meet("c");
+  Pass(60'000);
+  EXPECT_FALSE(founding_.notice().asks);
+}
+
+TEST_F(FoundingTest, WithConfirmationTwoServersOfOneSeedWaitForAThird) {
+  list_ = "a";
+  own_.is_empty = own_.confirms_stores = true;
+  Meet("b", "a");
+  Pass(60'000);
+  EXPECT_EQ(founding_.verdict(), Verdict::kWait);
+  own_.skips_missing = true;
+  Pass(0);
+  EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
+  own_.skips_missing = false;
+  Meet("c", "a");
+  Pass(100);
+  EXPECT_TRUE(founding_.notice().asks);
+}
+
+TEST_F(FoundingTest, WithConfirmationAHolderIsKnownByItsStoreAndNotItsName) {
+  list_ = "ab";
+  own_.is_empty = true;
+  StoreNotice& b = Meet("b", "ab");
+  b.awaits = "a";
+  b.awaits_lineage = 5;
+  Pass(0);
+  EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
+  own_.confirms_stores = true;
+  Pass(60'000);
+  EXPECT_EQ(founding_.verdict(), Verdict::kWait);
+  own_.copies.lineage = 5;
+  Pass(0);
+  EXPECT_EQ(founding_.verdict(), Verdict::kSingleHolder);
 }
 
 TEST_F(FoundingTest, AGrantIsShownWhenDurableAndEndsOnlyWithItsRound) {

@@ -25,7 +25,7 @@ Settings With(const StreamsAtStart& streams) {
   settings.streams = streams;
   settings.streams.enabled = true;
   settings.streams.replicates = true;
-  settings.streams.elsewhere_files = "/js/elsewhere.*";
+  settings.streams.ownership.confirm_command = "confirm /js";
   return settings;
 }
 
@@ -79,8 +79,9 @@ TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
   // They come back with it.
   a.Closed(1, proto::CloseReason::kClientClosed);
   a.Take();
+  EXPECT_TRUE(a.mesh().stream_host().waiting.starts_with("JetStream waits for server B"));
   a.Pass(60'000);
-  EXPECT_EQ(OfStreams(a.Take()), Lines{});
+  EXPECT_EQ(OfStreams(a.Take()), Lines{"[WRN] " + a.mesh().stream_host().waiting});
 }
 
 TEST(StreamHost, ItTakesOverFromAServerThatHadNone) {
@@ -312,13 +313,17 @@ TEST(StreamHost, AnEarlierVersionThatStaysConnectedIsTheOriginal) {
 
 TEST(StreamHost, ItRemembersWhoHasThem) {
   Server a({.elsewhere = "B"});
-  EXPECT_EQ(a.Take(),
-            Lines{"[WRN] JetStream waits for server B, which has the streams of this "
-                  "cluster. If it is gone for good, remove /js/elsewhere.* and start again"});
+  a.Pass(1000);
+  EXPECT_EQ(
+      a.Take(),
+      Lines{"[WRN] JetStream waits for server B, which has the streams of this cluster. If it "
+            "is gone for good, run 'confirm /js --without-missing' and restart this server: "
+            "the cluster then begins without streams"});
   AcceptFrom(a, 1, "C", kChecksField);
   EXPECT_EQ(a.HearAndTake(1, kReady), Lines{});  // who has not heard of them
   AcceptFrom(a, 2, "B", kChecksField);
   EXPECT_EQ(a.HearAndTake(2, kSome), Lines{});
+  EXPECT_EQ(a.mesh().stream_host().waiting, "");
   EXPECT_EQ(a.HearAndTake(2, kNone), Lines{});
 }
 

@@ -8,6 +8,8 @@
 #include "log_directory.h"
 #include "shard/stream/open_store.h"
 #include "simulated_disk.h"
+#include "store/checkpoint.h"
+#include "store/confirmation.h"
 #include "store/store_format.h"
 
 namespace martlet::shard {
@@ -27,6 +29,14 @@ class MemberFilesTest : public testing::Test {
     return text;
   }
 
+  cluster::Ownership Claim(const Claimant& claimant) {
+    return *ClaimStore(disk_, "root", record_, claimant);
+  }
+  void Confirm(const store::Confirmation& confirmation) {
+    ASSERT_NE(disk_.Open(confirmation.FileName(), store::Disk::Mode::kNew), nullptr);
+  }
+
+  cluster::StoreRecord record_ = {.store = 1, .cluster = 2};
   store::SimulatedDisk disk_{1};
   base::TimerWheel timers_{0};
   base::LogDirectory directory_;
@@ -58,10 +68,8 @@ TEST_F(MemberFilesTest, ADamagedRecordIsNotABlankOne) {
   EXPECT_TRUE(absl::IsDataLoss(ReadStoreRecord(disk_, "root").status()));
 }
 
-TEST_F(MemberFilesTest, AnOutdatedStoreIsChosenOnlyByRemovingItsOwnerFile) {
-  const auto claim = [&] {
-    return *ClaimStore(disk_, "root", {.store = 1, .cluster = 2}, "a", false);
-  };
+TEST_F(MemberFilesTest, AnOutdatedStoreIsChosenByRemovingItsOwnerFile) {
+  const auto claim = [&] { return Claim({.server_name = "a"}); };
   ASSERT_TRUE(claim().may_load());
   const cluster::IncarnationRecord record = {.lineage = 1,
                                              .history = {{.number = 4, .token = 5, .age = 6}},
@@ -80,9 +88,57 @@ TEST_F(MemberFilesTest, AnOutdatedStoreIsChosenOnlyByRemovingItsOwnerFile) {
   EXPECT_TRUE(claim().record.chosen) << "also after a crash before its first incarnation";
 }
 
+TEST_F(MemberFilesTest, AConfirmationCountsForOneStartWithinAnHour) {
+  Claim({.server_name = "a"});
+  Claimant renamed = {.server_name = "b", .confirms_stores = true, .now_seconds = 10'000};
+  Confirm({.unix_seconds = 10'000 - 3601});
+  EXPECT_FALSE(Claim(renamed).may_load());
+  Confirm({.unix_seconds = 9998, .skips_missing = true});
+  Confirm({.unix_seconds = 9999});
+  renamed.is_upgrade = true;
+  EXPECT_FALSE(Claim(renamed).may_load());
+  renamed.is_upgrade = false;
+  const cluster::Ownership confirmed = Claim(renamed);
+  EXPECT_TRUE(confirmed.may_load() && confirmed.is_confirmed && confirmed.record.chosen);
+  EXPECT_FALSE(confirmed.skips_missing);
+  const cluster::Ownership later = Claim(renamed);
+  EXPECT_TRUE(later.may_load() && later.record.chosen);
+  EXPECT_FALSE(later.is_confirmed);
+}
+
+TEST_F(MemberFilesTest, AStoreThatStayedInItsPlaceIsConfirmedButNotChosen) {
+  Claim({.server_name = "a"});
+  Confirm({});
+  const cluster::Ownership confirmed = Claim({.server_name = "a"});
+  EXPECT_TRUE(confirmed.is_confirmed);
+  EXPECT_FALSE(confirmed.record.chosen);
+}
+
+TEST_F(MemberFilesTest, OnlyAConfirmationWithoutMissingServersEndsAGrantAndAWaitForTheHolder) {
+  record_ = {.store = 1, .grant = {2, 3}, .candidate_name = "b"};
+  ASSERT_TRUE(Save(record_));
+  files_.RememberHolder("b");
+  files_.Work();
+  for (const bool skips_missing : {false, true}) {
+    Confirm({.skips_missing = skips_missing});
+    Claim({.server_name = "a"});
+    EXPECT_EQ(record_.store, skips_missing ? 0U : 1U);
+    EXPECT_EQ(*ReadStoreRecord(disk_, "root"), record_);
+    std::string holder;
+    EXPECT_EQ(store::Checkpoint(disk_, kElsewhere).Load(holder), !skips_missing);
+  }
+}
+
+TEST(Confirmation, OtherFilesAreNone) {
+  for (const char* const name : {"confirmed", "confirmed-", "confirmed-1x", "confirmed-01",
+                                 "confirmed-without-missing", "confirmed-99999999999999999999"})
+    EXPECT_FALSE(store::Confirmation::OfFileName(name)) << name;
+}
+
 TEST_F(MemberFilesTest, AMemberNeedsAClusterBlock) {
   ASSERT_TRUE(Save({.store = 1, .cluster = 2}));
-  EXPECT_TRUE(absl::IsFailedPrecondition(ReadStreamsAtStart(disk_, "dir", false).status()));
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(ReadStreamsAtStart(disk_, {.store_dir = "dir"}, false).status()));
 }
 
 }  // namespace
