@@ -202,7 +202,8 @@ void DiagnoseServer(const ServerSnapshot& server, Diagnoses& out) {
     out.push_back(
         {"disk", Severity::kError,
          "JetStream cannot write to its disk: " + base::GoErrno(server.streams.disk_error) + ".",
-         "Free space or repair the disk. Streams go on by themselves."});
+         "Enlarge or repair the disk, and streams go on by themselves. Remove no file in "
+         "store_dir: that loses messages."});
   }
   if (server.cluster && !server.cluster->streams_conflict.empty()) {
     out.push_back({"stream_conflict", Severity::kError, server.cluster->streams_conflict + ".",

@@ -288,8 +288,9 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& stor
   if (*imported < *latest) {
     return absl::FailedPreconditionError(
         "nats-server has changed the streams in " + foreign +
-        " since they were taken over: to take them over again, remove " + own + " and run " +
-        command + "; to go on with those in " + own + ", remove " + foreign);
+        " since they were taken over: to take them over again, move " + own + " away and run " +
+        command + "; to go on with those in " + own + ", move " + foreign +
+        " away. Messages that only the moved directory has are then missing, so keep it");
   }
   return disk;
 }

@@ -292,7 +292,8 @@ bool Planner::ReportMoved() {
   if (has_moved) {
     options_.print(
         "the target lacks these changes, unless they came from there over the link. If nobody has "
-        "used such a stream on the target yet, delete it there and migrate it again");
+        "used such a stream on the target yet, delete it there and migrate it again. That loses "
+        "whatever was stored only on the target");
   }
   return has_moved;
 }

@@ -252,9 +252,10 @@ void StoreImport::ImportMessages(const Source& source, const ForeignStreamFiles&
                                ", but nats-server counted " +
                                std::to_string(draft.state().messages + result.missing);
     if (result.damage.empty()) {
-      return Fail(Line(source, counts + ": check that " + files.directory() +
-                                   " is complete; to accept what is there, remove msgs/index.db, "
-                                   "or each msgs/N.idx that has no N.blk"));
+      return Fail(
+          Line(source, counts + ": check that " + files.directory() +
+                           " is complete; to give up the missing messages, remove msgs/index.db, "
+                           "or each msgs/N.idx that has no N.blk"));
     }
     Warn(source, counts);
   }
@@ -371,8 +372,11 @@ void StoreImport::ImportConsumer(const Source& source, const std::string& name,
   if (draft.consumers().size() > before) return Warn(source, what);
   if (draft.config().retention == Retention::kLimits)
     return Warn(source, what + "; it was left out");
-  Fail(Line(source, what + "; the stream's retention depends on it: repair or remove " +
-                        source.replicas.front().directory() + "/obs/" + name));
+  Fail(Line(
+      source,
+      what + "; the stream's retention depends on it: repair or remove " +
+          source.replicas.front().directory() + "/obs/" + name +
+          ". Removing it loses the consumer, and can lose the messages that wait only for it"));
 }
 
 }  // namespace martlet::jetstream

@@ -64,7 +64,8 @@ std::string HowToUnblock(const ConsumerRow& row) {
       "Find out why the workers do not finish sequence " +
       std::to_string(row.order->blocking_sequence) +
       " (nats stream get shows it). To free the key, let a worker acknowledge or terminate it, or "
-      "remove it for all consumers (nats stream rmm); a worker that has it then keeps the key "
+      "delete it for good and for all consumers (nats stream rmm); a worker that has it then keeps "
+      "the key "
       "until it answers or times out. ";
   if (row.dead_letters && row.dead_letters->is_failing())
     return fix + "If it is dying, the key stays busy until its dead letter is stored.";

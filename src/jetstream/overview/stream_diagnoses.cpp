@@ -175,9 +175,9 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
       out.push_back(
           {"member_offline", Severity::kError,
            "Server " + server.name + " is a member of the JetStream cluster and is offline.",
-           "Start it or, if it runs, check the routes to it. Only if it is gone for good, with the "
-           "streams that it alone has, "
-           "run: nats server cluster peer-remove " +
+           "Start it or, if it runs, check the routes to it. Removing it gives up the messages "
+           "that it alone has, so only if it is gone for good, run: nats server cluster "
+           "peer-remove " +
                server.name});
     } else if (status != nullptr && status->tick_ms >= 3 * raft::Node::kTickMs) {
       out.push_back(
@@ -210,7 +210,8 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
                       : "Start " + away +
                             " with its store or, if it runs, check the routes to it. Only if the "
                             "store is lost,") +
-             " restore the stream from a backup.",
+             " restore the stream from a backup, which loses the messages that are newer than "
+             "that.",
          stream.key.account, stream.key.name});
   }
   if (streams.size() > kNamedMax) {
@@ -221,7 +222,23 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
   }
 }
 
-void DiagnoseOwn(const Report& report, std::vector<metrics::Diagnosis>& out) {
+// In a cluster a name stands for all replicas, and need not stand for these files at all.
+std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
+  if (stream.is_replica)
+    return "A replica catches up by itself once a majority of the stream's servers is there.";
+  if (stream.id.empty()) return "Make store_dir/martlet/streams readable; the server retries.";
+  const std::string set_aside =
+      "stop this server and move martlet/streams/" + stream.id +
+      " out of store_dir. Keep that directory: it may have the only copy of its messages.";
+  const std::string by_name =
+      is_member ? " Deleting by name would destroy the cluster's stream on all servers." : "";
+  if (stream.name.empty() && !stream.may_have_any_name)
+    return "To go on without these files, " + set_aside + by_name;
+  return "Make its files readable; the server retries. To go on without them, " + set_aside +
+         by_name;
+}
+
+void DiagnoseOwn(const Report& report, bool is_member, std::vector<metrics::Diagnosis>& out) {
   if (!report.meta_error.empty()) {
     out.push_back({"meta_group", Severity::kError, report.meta_error + ".",
                    "If this lasts, check the disk, and that a majority of the servers is running "
@@ -230,10 +247,7 @@ void DiagnoseOwn(const Report& report, std::vector<metrics::Diagnosis>& out) {
   for (size_t i = 0; i < std::min(report.offline.size(), kNamedMax); ++i) {
     const OfflineStream& stream = report.offline[i];
     out.push_back(
-        {"stream", Severity::kError, stream.Describe() + ".",
-         stream.is_replica
-             ? "A replica catches up by itself once a majority of the stream's servers is there."
-             : "Make its files readable, or delete the stream; the log has the details."});
+        {"stream", Severity::kError, stream.Describe() + ".", FixOfOffline(stream, is_member)});
   }
   if (report.offline.size() > kNamedMax) {
     out.push_back({"stream", Severity::kError, "More streams are not healthy.",
@@ -329,7 +343,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 }
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
-  DiagnoseOwn(report, report.diagnoses);
+  DiagnoseOwn(report, asker.engine.cluster != nullptr, report.diagnoses);
   DiagnoseSyncs(asker.engine, report.diagnoses);
   DiagnoseOffload(asker.engine, report.diagnoses);
   if (!asker.settings.gateway_name.empty()) {

@@ -205,7 +205,8 @@ std::string MissingVoters(Cluster& cluster, const std::vector<MemberId>& voters)
 
 std::string CureForMissing(const std::string& names, const std::string& request) {
   if (names.empty()) return {};
-  return "; start " + names + ", or only if they are gone for good, send " + request;
+  return "; start " + names + ", or only if they are gone for good, send " + request +
+         ", which gives up what only they had";
 }
 
 // Empty: the replica's error says what is wrong, or passes by itself.
@@ -215,7 +216,8 @@ std::string CureFor(Cluster& cluster, const Assignment& stream) {
                                !stream.in_memory() &&
                                cluster.replicas().Find(stream.key) == nullptr;
   if (lacks_only_copy || NeedsRescue(cluster, stream))
-    return "; bring its stores back, or send " + request + " to go on with what is left";
+    return "; bring its stores back, or send " + request +
+           " to go on with what is left and lose the rest";
   return stream.is_stranded() ? "" : CureForMissing(MissingVoters(cluster, stream.voters), request);
 }
 

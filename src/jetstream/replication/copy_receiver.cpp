@@ -56,8 +56,8 @@ void CopyReceiver::AwaitMemory() {
   constexpr uint32_t kDraftWaitsMax = 15;
   if (!std::exchange(has_warned_, true)) {
     replica_.Report(base::LogLevel::kWarning,
-                    "cannot catch up: the server is near its memory limit. Purge a stream, or "
-                    "restart with a higher limit");
+                    "cannot catch up: the server is near its memory limit. Restart with a higher "
+                    "limit, or purge a stream, which deletes its messages");
   }
   asks_not_before_ = replica_.now() + kRetryMs;
   replica_.FollowAt(asks_not_before_);

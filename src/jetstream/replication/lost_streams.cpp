@@ -76,13 +76,13 @@ Assignment Redeclared(const Assignment& lost, StreamConfig config, int64_t now_n
 }
 
 void ReportLostStream(Cluster& cluster, const StreamKey& key) {
-  cluster.engine().host.Report(
-      base::LogLevel::kError,
-      "JetStream stream '" + key.Label() +
-          "' has no store left. Start its server with the former store; "
-          "restore a backup; or to go on empty, create the stream again or send "
-          "$JS.API.STREAM.RESCUE." +
-          key.name);
+  cluster.engine().host.Report(base::LogLevel::kError,
+                               "JetStream stream '" + key.Label() +
+                                   "' has no store left. Start its server with the former store; "
+                                   "restore a backup; or to give up its messages and go on empty, "
+                                   "create the stream again or send "
+                                   "$JS.API.STREAM.RESCUE." +
+                                   key.name);
 }
 
 void EmptyReplicas::Work() {

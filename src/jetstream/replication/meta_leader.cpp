@@ -384,7 +384,7 @@ void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& stre
         base::LogLevel::kError,
         "JetStream stream '" + stream.key.Label() +
             "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." + stream.key.name +
-            " to go on with what is left, or delete the stream");
+            " to go on with what is left, which gives up the messages that only that server had");
   }
 }
 

@@ -217,6 +217,9 @@ void Supercluster::OnForget(const Incoming& message) {
 
 void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
   constexpr size_t kNamedMax = 20;
+  constexpr char kFixOfTwins[] =
+      "Keep one. Each has its own messages, which are lost with it: back up the others (nats "
+      "stream backup) before you delete them, both with their cluster's name as the domain.";
   const StreamDirectory& directory = store_.directory();
   const std::string& self = engine_.settings.gateway_name;
   const ClusterLinks links = engine_.interest.ClusterLinks();
@@ -229,7 +232,8 @@ void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
                            " streams are unavailable, and it has no vote on new names.",
                    .fix = "Check its gateways, jetstream.scope and system account. If it is gone "
                           "for good, send its name to " +
-                          std::string(kForgetSubject) + "."});
+                          std::string(kForgetSubject) +
+                          ", which gives up its streams and frees their names."});
   }
   if (leader_) leader_->moves().Diagnose(out);
   size_t twins = 0;
@@ -240,14 +244,14 @@ void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
                    .text = "The clusters " + absl::StrJoin(owners, ", ") + " each have a stream " +
                            key.name + " of account " + key.account +
                            ". Their clients reach their own, and others need a domain.",
-                   .fix = "Delete all but one, with the cluster's name as the domain.",
+                   .fix = kFixOfTwins,
                    .account = key.account,
                    .stream = key.name});
   }
   if (twins > kNamedMax)
     out.push_back({.kind = "twin_stream",
                    .text = "More streams have a twin: " + std::to_string(twins - kNamedMax) + ".",
-                   .fix = "Delete all but one of each."});
+                   .fix = kFixOfTwins});
 }
 
 }  // namespace martlet::jetstream
