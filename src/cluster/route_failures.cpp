@@ -122,12 +122,14 @@ std::vector<MemberView> RouteFailures::Members(uint64_t now_ms) const {
       }
       // Such an address was configured once, and a reload has removed it.
       if (!configured && entry.peer_id.empty()) continue;
+      // The others still have a server that they announce again.
+      const bool is_gone = entry.was_up && !missing_.all().contains(entry.peer_id);
       add({.id = entry.peer_id,
            .name = entry.name,
            .address = address,
-           .state = configured     ? State::kMissing
-                    : entry.was_up ? State::kLost
-                                   : State::kUnreachable,
+           .state = configured ? State::kMissing
+                    : is_gone  ? State::kLost
+                               : State::kUnreachable,
            .error = entry.error,
            .failing_ms = now_ms - std::min(now_ms, entry.since_ms)});
     }

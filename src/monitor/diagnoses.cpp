@@ -127,7 +127,8 @@ metrics::Diagnosis DiagnosePeer(const proto::MemberView& member) {
       time + ": " + member.error + ".";
   if (member.state == State::kMissing)
     return {"missing_route", Severity::kError, text, FixOfRoute(member.error)};
-  return {"missing_route", Severity::kWarning, text,
+  // No file lists it and no server announces it. If streams need it, member_offline says so.
+  return {"missing_route", Severity::kInfo, text,
           "If that server was stopped on purpose, nothing. Else start it, or check the network."};
 }
 
