@@ -4,7 +4,9 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
+#include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unistd.h>
 
@@ -19,6 +21,7 @@
 #include "companion/cli/verbs.h"
 #include "companion/doctor/bucket_check.h"
 #include "companion/doctor/capture.h"
+#include "companion/doctor/config_checks.h"
 #include "companion/doctor/findings_text.h"
 #include "companion/doctor/latency_probe.h"
 #include "companion/doctor/live_tree.h"
@@ -40,10 +43,14 @@ struct DoctorFlags {
 absl::StatusOr<int> ExamineHost(const DoctorFlags& flags) {
   host::Texts only = flags.host.only;
   const bool names_bucket = std::erase(only, "offload") + std::erase(only, "offload.bucket") > 0;
+  const bool names_config = std::erase(only, "config") > 0;
+  const bool wants_all = flags.host.only.empty();
+  const std::optional<Options> options =
+      names_bucket || names_config || wants_all ? flags.host.FindOptions() : std::nullopt;
   const OffloadOptions offload =
-      names_bucket || only.empty() ? flags.host.FindOffload() : OffloadOptions();
+      options && (names_bucket || wants_all) ? options->jetstream.offload : OffloadOptions();
   const absl::StatusOr<doctor::Checks> checks =
-      names_bucket && only.empty() ? doctor::Checks() : doctor::SelectChecks(only);
+      !wants_all && only.empty() ? doctor::Checks() : doctor::SelectChecks(only);
   if (!checks.ok()) return checks.status();
   if (flags.list) {
     Print(doctor::ChecksMarkdown(*checks));
@@ -58,6 +65,10 @@ absl::StatusOr<int> ExamineHost(const DoctorFlags& flags) {
     live.Sample(doctor::CounterFiles(setup->cards), std::chrono::seconds(1));
   doctor::Capture tree(source);
   doctor::Results results = doctor::Examiner(tree, *setup, flags.host.host_is_mine).Run(*checks);
+  if (names_config && !options)
+    return absl::InvalidArgumentError("--only config needs a file: -c FILE");
+  if (options && (names_config || wants_all))
+    std::ranges::move(doctor::CheckConfiguration(*options), std::back_inserter(results));
   if (names_bucket || !offload.url.empty()) results.push_back(doctor::CheckBucket(offload));
   const std::string repeated = flags.host.Repeated();
   Print(flags.json ? doctor::FindingsJson(results, *setup, repeated, tree)

@@ -138,11 +138,12 @@ std::string HostFlags::Repeated() const {
   return flags;
 }
 
-OffloadOptions HostFlags::FindOffload() const {
-  if (pid != 0 || !root.empty()) return {};
-  return OptionsInFile(config.empty() ? kInstalledConfig : config, base::AllowedCpus())
-      .value_or(Options())
-      .jetstream.offload;
+std::optional<Options> HostFlags::FindOptions() const {
+  if (pid != 0 || !root.empty()) return std::nullopt;
+  absl::StatusOr<Options> options =
+      OptionsInFile(config.empty() ? kInstalledConfig : config, base::AllowedCpus());
+  if (!options.ok()) return std::nullopt;
+  return *std::move(options);
 }
 
 absl::StatusOr<host::Setup> HostFlags::FindSetup(host::Tree& tree) const {

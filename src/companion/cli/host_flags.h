@@ -1,6 +1,7 @@
 // The flags with which `martlet doctor` and `martlet tune` choose a host and a server.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include <absl/status/statusor.h>
@@ -24,8 +25,9 @@ struct HostFlags {
   /// From -c or --pid; else from the capture, the one running server, the installed configuration
   /// file, or the defaults.
   absl::StatusOr<host::Setup> FindSetup(host::Tree& tree) const;
-  /// From -c, or else the installed configuration file. It is empty for --pid and --root.
-  OffloadOptions FindOffload() const;
+  /// From -c, or else the installed configuration file. None for --pid and --root, or without a
+  /// valid file.
+  std::optional<Options> FindOptions() const;
 };
 
 }  // namespace martlet::cli
