@@ -42,13 +42,14 @@ subdir('store')
 subdir('raft')
 subdir('archive')
 subdir('jetstream')
+subdir('preflight')
 subdir('shard')
 subdir('control')
 subdir('tuning')
 subdir('server')
 
 # These folders include the same headers, so they are two blocks: the path of a message, and the rest.
-server_needs = [delivery_dep, jetstream_dep, io_dep, config_dep]
+server_needs = [delivery_dep, jetstream_dep, io_dep, config_dep, preflight_dep]
 shard_lib = static_library('shard', session_sources, shard_sources,
   override_options: one_block,
   dependencies: [precompiled_dep, server_needs])

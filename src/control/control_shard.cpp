@@ -91,6 +91,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_, shared_.log);
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(settings(), reloader_.digest());
+  inquiries_->ShowInvocation(reloader_.invocation());
   system_desk_ = std::make_unique<SystemDesk>(
       *inquiries_, timers_, outbox_, [this] { Reload(); }, upgrader_);
   resolver_ = std::make_unique<AccountResolver>(

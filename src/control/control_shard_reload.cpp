@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "control/control_shard.h"
+#include "control/monitoring/refusal_diagnoses.h"
 #include "control/peer/mesh_settings.h"
 #include "ops/log_options.h"
 #include "transport/pem_files.h"
@@ -87,6 +88,7 @@ void ControlShard::Reload() {
 // The shards work by the new settings: the rest, and what there is to say.
 void ControlShard::FinishReload() {
   inquiries_->ShowConfig(settings(), reloading_->digest);
+  ForgetRefusals(shared_);
   stapler_->Watch(settings());
   if (cluster_ != nullptr) ReloadCluster(*reloading_);
   if (gateways_ != nullptr) gateways_->Reload(settings());

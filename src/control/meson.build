@@ -19,6 +19,8 @@ control_sources = files(
   'monitoring/inquiries.cpp',
   'monitoring/monitor_connection.cpp',
   'monitoring/monitor_port.cpp',
+  'monitoring/refusal_diagnoses.cpp',
+  'monitoring/restart_check.cpp',
   'monitoring/shard_metrics.cpp',
   'monitoring/system_desk.cpp',
   'peer/cluster_port.cpp',

@@ -13,6 +13,7 @@
 #include "base/counter.h"
 #include "base/memory_guard.h"
 #include "base/pages.h"
+#include "base/refusals.h"
 #include "delivery/accounts.h"
 #include "delivery/link_directory.h"
 
@@ -69,6 +70,8 @@ class Interconnect {
   LinkDirectory& routes() { return routes_; }
   /// The same.
   base::MemoryGuard& memory() { return memory_; }
+  /// Of connections. Those of streams are in jetstream::Directory.
+  base::Refusals& refusals() { return refusals_; }
 
   /// The shards that have routes, and so want to hear of every change of the index.
   ///
@@ -175,6 +178,7 @@ class Interconnect {
   Accounts accounts_;
   LinkDirectory routes_;
   base::MemoryGuard memory_;
+  base::Refusals refusals_;
   std::unique_ptr<Done[]> done_;
   std::vector<base::Pages> pages_;  // of the rings between shards, if they have huge pages
   std::vector<std::unique_ptr<base::ByteRing>> rings_;

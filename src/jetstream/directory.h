@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/refusals.h"
 #include "jetstream/replication/cluster_catalogs.h"
 #include "jetstream/replication/log_placement.h"
 #include "jetstream/replication/meta_requests.h"
@@ -65,6 +66,7 @@ class Directory {
   bool HasStreamsOf(const std::string& account);
   Totals& totals() { return totals_; }
   OfflineStreams& offline() { return offline_; }
+  base::Refusals& refusals() { return refusals_; }
   Statistics Count() const;
   /// Also those that are offline, or closed with their account.
   bool has_streams() const { return totals_.streams + closed_streams > 0 || offline_.size() > 0; }
@@ -127,6 +129,7 @@ class Directory {
   const unsigned shards_;
   Totals totals_;
   OfflineStreams offline_;
+  base::Refusals refusals_;
   mutable std::mutex meta_mutex_;
   std::string meta_;
   std::shared_ptr<ClusterCatalogs> cluster_catalogs_;

@@ -147,6 +147,8 @@ struct EngineContext {
   /// False when the disk is so full that only deletions are allowed. `bytes` are about to be
   /// written.
   bool HasDiskRoom(uint64_t bytes = 0);
+  /// What that has found last.
+  bool had_disk_room() const { return has_room_; }
   /// Before a QueueRecord is stored. Also for one in memory, which an upgrade in place must not
   /// pass to an earlier release. False: the disk says why.
   bool RaiseQueueFormat();

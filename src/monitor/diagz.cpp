@@ -103,6 +103,7 @@ std::optional<DiagzQuery> ReadDiagz(Query& query) {
   constexpr uint64_t kRowsMax = 200;  // from each server
   DiagzQuery read;
   read.question.diagnoses = true;
+  read.checks_restart = query.Bool("restart");
   metrics::Selection& selection = read.question.selection;
   selection = {.account = std::string(query.Text({"acc", "account"})),
                .stream = std::string(query.Text("stream")),
@@ -117,7 +118,7 @@ std::optional<DiagzQuery> ReadDiagz(Query& query) {
 
 http::Response Diagz(const DiagzQuery& query, const Summary& summary,
                      const std::vector<PeerSum>& peers, const std::vector<RemoteState>& remotes,
-                     const ServerSnapshot& server) {
+                     const ServerSnapshot& server, const OwnDiagnoses& own) {
   const std::string software = std::string("Martlet ") + kVersion;
   const StreamAnswer* const streams = server.stream_details;
   // Routes come first: without them, healthy streams seem to need a rescue.
@@ -139,6 +140,7 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   const std::vector<ClusterLinks> clusters = ByCluster(summary.gateways, server);
   DiagnoseGateways(clusters, server, diagnoses);
   DiagnoseRemotes(remotes, diagnoses);
+  diagnoses.insert(diagnoses.end(), own.refusals.begin(), own.refusals.end());
   DiagnoseReaders(summary, server.now_ns, diagnoses);
 
   std::string body;
@@ -150,6 +152,7 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   WriteDiagnoses("diagnoses", diagnoses, json);
   json.Member("can_stop", stop_reasons.empty());
   WriteDiagnoses("stop_reasons", stop_reasons, json);
+  if (query.checks_restart) WriteDiagnoses("restart_reasons", own.restart_reasons, json);
   WritePeerList(peers, json);
   WriteClusterList(clusters, server, json);
   json.Member("leafnodes", server.totals.leaves);

@@ -11,13 +11,21 @@ namespace martlet::monitor {
 
 struct DiagzQuery {
   StreamQuestion question;
+  bool checks_restart = false;
 };
+
+/// What the control shard has found out.
+struct OwnDiagnoses {
+  std::vector<metrics::Diagnosis> refusals;
+  std::vector<metrics::Diagnosis> restart_reasons;  // with DiagzQuery::checks_restart
+};
+
 /// Returns nothing if a parameter is invalid; query.error() has the reason.
 std::optional<DiagzQuery> ReadDiagz(Query& query);
 
 /// The diagnoses, whether the server can stop, and its view of the cluster.
 http::Response Diagz(const DiagzQuery& query, const Summary& summary,
                      const std::vector<PeerSum>& peers, const std::vector<RemoteState>& remotes,
-                     const ServerSnapshot& server);
+                     const ServerSnapshot& server, const OwnDiagnoses& own);
 
 }  // namespace martlet::monitor

@@ -9,6 +9,7 @@ session_cold_sources = files(
   'client/client_faults.cpp',
   'client/client_handover.cpp',
   'client/client_identity.cpp',
+  'client/client_refusals.cpp',
   'exported_tls.cpp',
   'gateway/early_reads.cpp',
   'gateway/gateway_announcer.cpp',

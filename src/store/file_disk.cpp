@@ -264,10 +264,24 @@ std::unique_ptr<FileDisk> FileDisk::Share(unsigned shares, FileIo& io) const {
 }
 
 absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& store_dir) {
+  return OpenUnlessForeign(store_dir, &OpenForImport);
+}
+
+absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Inspect(const std::string& store_dir) {
+  return OpenUnlessForeign(
+      store_dir, [](const std::string& directory) -> absl::StatusOr<std::unique_ptr<FileDisk>> {
+        std::error_code error;
+        if (!fs::exists(fs::path(directory) / "martlet", error) && !error) return nullptr;
+        return Reopen(directory, base::UniqueFd());
+      });
+}
+
+absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::OpenUnlessForeign(const std::string& store_dir,
+                                                                      Opener open) {
   const absl::StatusOr<std::optional<int64_t>> change = FindForeignChange(store_dir);
   if (!change.ok()) return change.status();
   const std::optional<int64_t> latest = *change;
-  if (!latest) return OpenForImport(store_dir);
+  if (!latest) return open(store_dir);
   const std::string foreign = ForeignDirectory(store_dir);
   const std::string own = (fs::path(store_dir) / "martlet").string();
   const std::string command = "'martlet jetstream import " + store_dir + "'";
@@ -281,8 +295,8 @@ absl::StatusOr<std::unique_ptr<FileDisk>> FileDisk::Open(const std::string& stor
         ", or choose another store_dir. For a cluster, stop all members and import all their "
         "directories on one of them: see 'Replacing a JetStream cluster' in the manual");
   }
-  absl::StatusOr<std::unique_ptr<FileDisk>> disk = OpenForImport(store_dir);
-  if (!disk.ok()) return disk;
+  absl::StatusOr<std::unique_ptr<FileDisk>> disk = open(store_dir);
+  if (!disk.ok() || *disk == nullptr) return disk;
   const std::optional<int64_t> imported = (*disk)->ReadImport();
   if (!imported) return absl::UnavailableError("cannot read " + own + ": " + (*disk)->error());
   if (*imported < *latest) {

@@ -35,7 +35,10 @@ class FileDisk final : public Disk {
   /// `store_dir` contains nats-server streams that were not imported, because they would appear to
   /// be lost.
   static absl::StatusOr<std::unique_ptr<FileDisk>> Open(const std::string& store_dir);
-  /// The same, for the importer.
+  /// Fails for the same contents as Open(), but takes no lock and changes nothing. Null: there is
+  /// no store yet.
+  static absl::StatusOr<std::unique_ptr<FileDisk>> Inspect(const std::string& store_dir);
+  /// As Open(), for the importer.
   static absl::StatusOr<std::unique_ptr<FileDisk>> OpenForImport(const std::string& store_dir);
   /// The directory that the binary before an upgrade has opened, with its lock. Without a lock it
   /// is only read.
@@ -85,6 +88,10 @@ class FileDisk final : public Disk {
   };
 
   FileDisk(std::shared_ptr<Root> root, unsigned shares);
+
+  using Opener = absl::StatusOr<std::unique_ptr<FileDisk>> (*)(const std::string& store_dir);
+  static absl::StatusOr<std::unique_ptr<FileDisk>> OpenUnlessForeign(const std::string& store_dir,
+                                                                     Opener open);
 
   bool KeepReserve(const char* name);
   bool KeepStartReserve();

@@ -352,7 +352,7 @@ def test_diff_with_running(server, martlet):
     assert code == 0 and "can be used (sha256:" in out, out
     one.configure("max_connections: 100000000\n")
     code, out = config("check", one.config_path)
-    assert code == 1 and "file descriptors" in out, out
+    assert code == 2 and "file descriptors" in out, out
     one.configure(f"port: {one.port}\nhost: 127.0.0.1\nmax_connections: 100\n")
     code, out = config("check", one.config_path)
     assert code == 1 and "address already in use" in out, out

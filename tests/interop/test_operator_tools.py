@@ -10,7 +10,7 @@ import zipfile
 import pytest
 
 from harness import PATIENCE_SECONDS, free_port, wait_for
-from observed import Scrape, log_in, problems, scrape, start_cluster, wait_for_diagnosis
+from observed import Scrape, log_in, scrape, start_cluster, wait_for_diagnosis, wait_for_only
 from replicated import Member, accounts
 from roaming_client import RoamingClient
 
@@ -217,4 +217,4 @@ def test_the_diagnosis_names_a_nats_server_among_the_members(trio):
         text = wait_for_diagnosis(trio[0], "mixed_versions")["text"]
         assert re.search(r"Martlet [\d.]+ on n1, n2; nats-server 2\.15\.4 on n3", text)
     else:
-        assert problems(trio[0].json("/diagz")) == []
+        wait_for_only(trio[0])

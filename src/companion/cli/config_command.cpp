@@ -1,21 +1,17 @@
 // `martlet config`: looks at configuration files of a server.
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <string>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <vector>
 
 #include <absl/status/statusor.h>
 
 #include "base/go_parse.h"
 #include "base/go_text.h"
-#include "base/net_address.h"
-#include "base/unique_fd.h"
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
 #include "config/adjustments.h"
@@ -26,6 +22,7 @@
 #include "config/validate.h"
 #include "ops/command_line.h"
 #include "ops/published_state.h"
+#include "preflight/start_check.h"
 
 namespace martlet::cli {
 namespace {
@@ -53,19 +50,6 @@ absl::StatusOr<Loaded> Load(const std::string& path, const ops::Invocation& invo
   Loaded loaded{*std::move(read), {}};
   loaded.options = invocation.Over(loaded.read.config.options);
   return loaded;
-}
-
-// Whether somebody could listen there now.
-absl::Status CheckPort(const std::string& what, const std::string& host, int port) {
-  if (port <= 0) return absl::OkStatus();
-  const absl::StatusOr<base::SocketAddress> address = base::ResolveListen(host, port);
-  if (!address.ok()) return address.status();
-  const base::UniqueFd fd(::socket(address->family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const int on = 1;
-  ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (::bind(fd.get(), address->get(), address->length) == 0) return absl::OkStatus();
-  return absl::UnavailableError(what + " " + base::JoinHostPort(host, port) + ": " +
-                                base::GoErrno(errno));
 }
 
 // Each connection takes a descriptor, and the server some besides.
@@ -100,16 +84,21 @@ absl::StatusOr<int> Check(const ConfigFlags& flags) {
   for (const auto& lines : {config.ignored, config::Adjustments(options)}) {
     for (const std::string& line : lines) Print(line + "\n");
   }
-  const std::string& http_host = options.http_host.empty() ? options.host : options.http_host;
-  for (const absl::Status& status :
-       {CheckPort("port for clients", options.host, options.port),
-        CheckPort("monitoring port", http_host, options.http_port), CheckFileLimit(options)}) {
-    if (!status.ok()) wrong.emplace_back(status.message());
+  const preflight::Findings found = preflight::CheckStart(options, nullptr);
+  bool warns = !loaded->read.problems.warnings().empty() || !found.warnings.empty();
+  for (const metrics::Diagnosis& one : found.warnings)
+    Print("warning: " + one.text + "\n  " + one.fix + "\n");
+  if (const absl::Status files = CheckFileLimit(options); !files.ok()) {
+    // The default is more than many hosts allow, and more than most servers need.
+    const bool is_chosen = options.max_connections != Options().max_connections;
+    Print((is_chosen ? "warning: " : "note: ") + std::string(files.message()) + "\n");
+    warns |= is_chosen;
   }
+  wrong.insert(wrong.end(), found.errors.begin(), found.errors.end());
   for (const std::string& text : wrong) Print(text + "\n");
   if (!wrong.empty()) return 1;
   Print(flags.file + " can be used (" + config.digest + ")\n");
-  return loaded->read.problems.warnings().empty() ? 0 : 2;
+  return warns ? 2 : 0;
 }
 
 void PrintPlan(const config::Plan& plan) {

@@ -31,12 +31,14 @@ namespace {
 constexpr int kHasProblems = 2;
 constexpr int kNotNow = 2;
 constexpr int kUnreplicated = 3;
+constexpr int kWouldNotReturn = 4;
 
 struct DiagnoseFlags {
   std::string monitor;
   std::string wait = "0s";
   bool json = false;
   bool allow_unreplicated = false;
+  bool ignore_restart = false;
 };
 
 struct Sentence {
@@ -48,10 +50,13 @@ struct Diagz {
   std::string server;
   std::vector<Sentence> diagnoses;
   std::vector<Sentence> stop_reasons;
+  std::optional<std::vector<Sentence>>
+      restart_reasons;  // none: not asked for, or an earlier release
 };
 
-absl::StatusOr<std::string> GetOverHttp(std::string url) {
-  constexpr int kTimeoutSeconds = 10;  // the server waits five for its streams
+absl::StatusOr<std::string> GetOverHttp(std::string url, bool checks_restart) {
+  constexpr int kTimeoutSeconds =
+      15;  // the server waits four for its files, and five for its streams
   constexpr size_t kBytesMax = size_t{4} << 20;
   if (url.find("://") == url.npos) url.insert(0, "http://");
   if (!url.starts_with("http://")) {
@@ -59,6 +64,7 @@ absl::StatusOr<std::string> GetOverHttp(std::string url) {
         "--monitor takes an http:// URL; for TLS, leave it out and log in to the system account");
   }
   url += url.ends_with('/') ? "diagz" : "/diagz";
+  if (checks_restart) url += "?restart=true";
   ::ERR_clear_error();
   // The empty proxy: a monitoring port is internal, whatever the environment says.
   const transport::OpensslPtr<BIO> body(::OSSL_HTTP_get(url.c_str(), "", nullptr, nullptr, nullptr,
@@ -82,12 +88,13 @@ absl::StatusOr<std::string> GetOverHttp(std::string url) {
   return text;
 }
 
-absl::StatusOr<std::string> GetOverNats(const ConnectionFlags& connection) {
+absl::StatusOr<std::string> GetOverNats(const ConnectionFlags& connection, bool checks_restart) {
   const auto session = Session::Open(connection, Session::WhenLost::kFail);
   if (!session.ok()) return session.status();
   const std::string subject =
       "$SYS.REQ.SERVER." + (*session)->connection().server().server_id + ".DIAGZ";
-  const absl::StatusOr<Received> answer = Requests(**session).Ask(subject, {}, {});
+  const absl::StatusOr<Received> answer =
+      Requests(**session).Ask(subject, {}, checks_restart ? R"({"restart":true})" : "");
   if (!answer.ok()) {
     return absl::UnavailableError(std::string(answer.status().message()) +
                                   "; log in to the system account of a Martlet, or use --monitor");
@@ -115,9 +122,11 @@ std::vector<Sentence> ReadSentences(std::string_view array) {
   return sentences;
 }
 
-absl::StatusOr<Diagz> ReadDiagz(const DiagnoseFlags& flags, const ConnectionFlags& connection) {
-  absl::StatusOr<std::string> text =
-      flags.monitor.empty() ? GetOverNats(connection) : GetOverHttp(flags.monitor);
+absl::StatusOr<Diagz> ReadDiagz(const DiagnoseFlags& flags, const ConnectionFlags& connection,
+                                bool checks_restart) {
+  absl::StatusOr<std::string> text = flags.monitor.empty()
+                                         ? GetOverNats(connection, checks_restart)
+                                         : GetOverHttp(flags.monitor, checks_restart);
   if (!text.ok()) return text.status();
   Diagz diagz = {.json = *std::move(text)};
   std::optional<bool> can_stop;
@@ -126,6 +135,7 @@ absl::StatusOr<Diagz> ReadDiagz(const DiagnoseFlags& flags, const ConnectionFlag
         if (name == "server_name") diagz.server = report::Printable(std::string(value.text));
         if (name == "diagnoses") diagz.diagnoses = ReadSentences(value.text);
         if (name == "stop_reasons") diagz.stop_reasons = ReadSentences(value.text);
+        if (name == "restart_reasons") diagz.restart_reasons = ReadSentences(value.text);
         if (name == "can_stop") can_stop = value.boolean;
       });
   // Some other page must not pass for a server without problems.
@@ -143,7 +153,7 @@ void PrintSentences(const std::vector<Sentence>& sentences) {
 }
 
 absl::StatusOr<int> Diagnose(const DiagnoseFlags& flags, const ConnectionFlags& connection) {
-  const absl::StatusOr<Diagz> diagz = ReadDiagz(flags, connection);
+  const absl::StatusOr<Diagz> diagz = ReadDiagz(flags, connection, /*checks_restart=*/false);
   if (!diagz.ok()) return diagz.status();
   if (flags.json) {
     Print(diagz->json + "\n");
@@ -157,6 +167,12 @@ absl::StatusOr<int> Diagnose(const DiagnoseFlags& flags, const ConnectionFlags& 
 }
 
 int StopStatus(const Diagz& diagz, const DiagnoseFlags& flags) {
+  if (diagz.restart_reasons && !diagz.restart_reasons->empty()) {
+    const auto passes = [](const Sentence& one) {
+      return one.kind == "seeds_down" || one.kind == "unknown";
+    };
+    return std::ranges::all_of(*diagz.restart_reasons, passes) ? kNotNow : kWouldNotReturn;
+  }
   const auto is_unreplicated = [](const Sentence& one) { return one.kind == "unreplicated"; };
   if (!std::ranges::all_of(diagz.stop_reasons, is_unreplicated)) return kNotNow;
   return diagz.stop_reasons.empty() || flags.allow_unreplicated ? 0 : kUnreplicated;
@@ -166,17 +182,23 @@ absl::StatusOr<int> CanStop(const DiagnoseFlags& flags, const ConnectionFlags& c
   const absl::StatusOr<std::chrono::nanoseconds> wait = ParseDuration(flags.wait);
   if (!wait.ok()) return wait.status();
   const uint64_t deadline_ns = DeadlineIn(*wait);
-  absl::StatusOr<Diagz> diagz = ReadDiagz(flags, connection);
+  absl::StatusOr<Diagz> diagz = ReadDiagz(flags, connection, !flags.ignore_restart);
   while (
       (diagz.ok() ? StopStatus(*diagz, flags) == kNotNow : absl::IsUnavailable(diagz.status())) &&
       base::MonotonicNanoseconds() < deadline_ns && !Interrupted()) {
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
-    diagz = ReadDiagz(flags, connection);
+    diagz = ReadDiagz(flags, connection, !flags.ignore_restart);
   }
   if (!diagz.ok()) return diagz.status();
   const int status = StopStatus(*diagz, flags);
   Print(diagz->server + (status == 0 ? " can stop now.\n" : " cannot stop now.\n"));
   PrintSentences(diagz->stop_reasons);
+  if (diagz->restart_reasons) {
+    PrintSentences(*diagz->restart_reasons);
+    return status;
+  }
+  if (!flags.ignore_restart)
+    Log("This version of the server does not check whether it would start again");
   // With these it may not come back.
   std::erase_if(diagz->diagnoses, [](const Sentence& one) {
     return one.kind != "route_credentials" && one.kind != "reload";
@@ -206,13 +228,17 @@ void AddDiagnoseCommands(CLI::App& app, Program& program) {
       "Exit status: 0 no problems, 1 no answer, 2 problems.\n\n  martlet diagnose -m "
       "localhost:8222");
   CLI::App* const can_stop =
-      add("can-stop", "Check that a server can stop without a stream losing its quorum", &CanStop);
+      add("can-stop",
+          "Check that a server can stop without a stream losing its quorum, and would return",
+          &CanStop);
   can_stop->add_option("--wait", flags->wait, "Ask again for this long until it can");
   can_stop->add_flag("--allow-unreplicated", flags->allow_unreplicated,
                      "Accept that streams with fewer than three replicas are interrupted");
+  can_stop->add_flag("--ignore-restart", flags->ignore_restart,
+                     "Do not check whether it would start and rejoin");
   can_stop->footer(
       "Exit status: 0 yes, 1 no answer, 2 not now, 3 it has streams with fewer than three "
-      "replicas.\n\n"
+      "replicas, 4 it would not return.\n\n"
       "  martlet can-stop -m localhost:8222 --wait 5m && systemctl restart martlet-server");
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "cluster/mesh.h"
@@ -17,6 +18,10 @@ std::vector<monitor::CertificateExpiry> CertificateExpiries(const session::Liste
 
 /// Ends in 2262: a certificate that never expires has the year 9999, which would overflow.
 int64_t CertificateNanoseconds(int64_t seconds);
+
+/// The hosts by which `routes` name this server. Empty: it is not among them.
+std::vector<std::string> OwnRouteHosts(const cluster::Mesh& mesh,
+                                       const std::vector<base::Url>& routes);
 
 /// What a server with the same settings would refuse from this one. `tls` may be null.
 void DiagnoseRouteCredentials(const cluster::Mesh& mesh, const cluster::Settings& settings,

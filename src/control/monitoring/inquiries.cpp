@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/cpus.h"
 #include "control/monitoring/credential_checks.h"
+#include "control/monitoring/refusal_diagnoses.h"
 #include "control/monitoring/shard_metrics.h"
 #include "delivery/work.h"
 #include "monitor/statsz.h"
@@ -70,6 +71,7 @@ Inquiries::Inquiries(shard::Shared& shared, io::Loop& loop, base::TimerWheel& ti
 void Inquiries::Close() {
   closed_ = true;
   pace_.Disarm();
+  if (restart_check_) restart_check_->Close();
   for (Queue* const queue : {&clients_, &streams_, &health_}) {
     queue->timeout.Disarm();
     queue->work.clear();
@@ -84,6 +86,15 @@ void Inquiries::ShowConfig(const session::ServerSettings& settings, std::string 
   config_digest_ = std::move(digest);
   config_loaded_ns_ = loop_.Now();
   certificates_ = CertificateExpiries(settings.listeners, unix_times_.Of(config_loaded_ns_));
+}
+
+void Inquiries::ShowInvocation(const ops::Invocation& invocation) {
+  restart_check_.emplace(invocation, timers_, shared_.log, [this] {
+    preflight::Predecessor running = {.options = settings_->options};
+    if (cluster_ != nullptr)
+      running.route_hosts = OwnRouteHosts(cluster_->mesh(), cluster_->settings().routes);
+    return running;
+  });
 }
 
 void Inquiries::Ask(Asker& asker, const http::Request& request) {
@@ -113,15 +124,7 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
           [](monitor::ReloadCommand&) { CHECK(false); },
           [](monitor::ConnsQuery&) { CHECK(false); },
           [&](monitor::MetricsQuery& query) { AskMetrics(asker, query); },
-          [&](monitor::DiagzQuery& query) {
-            Summarize(
-                asker,
-                [this, query](const monitor::Summary& summary,
-                              const monitor::ServerSnapshot& server) {
-                  return monitor::Diagz(query, summary, Peers(summary), Remotes(), server);
-                },
-                query.question);
-          },
+          [&](monitor::DiagzQuery& query) { AskDiagz(asker, query); },
           [&](monitor::SubscriberQuery& query) {
             Begin(asker, std::make_unique<monitor::SubscriberInquiry>(std::move(query), shards));
           },
@@ -195,6 +198,21 @@ void Inquiries::Summarize(Asker& asker, monitor::SummaryInquiry::Page page,
   if (!jetstream_.enabled) question.reset();
   Begin(asker, std::make_unique<monitor::SummaryInquiry>(shared_.placement.open_shards(),
                                                          std::move(page), std::move(question)));
+}
+
+void Inquiries::AskDiagz(Asker& asker, const monitor::DiagzQuery& query) {
+  auto summarize = [this, &asker, query](RestartCheck::Reasons reasons) {
+    if (query.checks_restart && cluster_ != nullptr)
+      DiagnoseSeeds(cluster_->mesh(), cluster_->settings(), timers_.now(), reasons);
+    auto page = [this, query, reasons = std::move(reasons)](const monitor::Summary& summary,
+                                                            const monitor::ServerSnapshot& server) {
+      return monitor::Diagz(query, summary, Peers(summary), Remotes(), server,
+                            {DiagnoseRefusals(shared_, server), reasons});
+    };
+    Summarize(asker, std::move(page), query.question);
+  };
+  if (!query.checks_restart) return summarize({});
+  restart_check_->Ask(&asker, std::move(summarize));
 }
 
 void Inquiries::AskMetrics(Asker& asker, const monitor::MetricsQuery& query) {
@@ -341,6 +359,7 @@ void Inquiries::OnStreamsTimeout(Queue& queue) {
 }
 
 void Inquiries::Forget(const Asker& asker) {
+  if (restart_check_) restart_check_->Forget(&asker);
   for (std::deque<Work>* const work : {&clients_.work, &streams_.work, &health_.work}) {
     if (work->empty()) continue;
     // The front one stays until its piece is back; the others make room.

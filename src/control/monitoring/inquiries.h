@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/process_usage.h"
 #include "base/timer_wheel.h"
 #include "base/unix_times.h"
+#include "control/monitoring/restart_check.h"
 #include "control/peer/cluster_port.h"
 #include "control/peer/gateway_port.h"
 #include "delivery/shard_outbox.h"
@@ -82,6 +84,8 @@ class Inquiries {
   void ShowSettings(const session::ServerSettings& settings) { settings_ = &settings; }
   /// The same after the configuration was read. `digest` identifies the file; empty: no file.
   void ShowConfig(const session::ServerSettings& settings, std::string digest);
+  /// How the server was started, and would be again. Call this before the first question.
+  void ShowInvocation(const ops::Invocation& invocation);
   void ShowReload(bool has_failed) { reload_failed_ = has_failed; }
   const session::ServerSettings& settings() const { return *settings_; }
   /// Call this if the server is in a cluster.
@@ -137,6 +141,7 @@ class Inquiries {
   void OnStreamsTimeout(Queue& queue);
   void Finish(const Queue& queue, const Work& work);
   void FinishWithoutStreams(const Queue& queue, const Work& work);
+  void AskDiagz(Asker& asker, const monitor::DiagzQuery& query);
   void AskMetrics(Asker& asker, const monitor::MetricsQuery& query);
   std::vector<monitor::PeerSum> Peers(const monitor::Summary& summary) const;
   std::vector<monitor::RemoteState> Remotes() const;
@@ -168,6 +173,7 @@ class Inquiries {
   size_t answer_bytes_ = 0;
 
   monitor::AccountTraffic account_traffic_;
+  std::optional<RestartCheck> restart_check_;
 
   Queue clients_{*this};
   Queue streams_{*this};

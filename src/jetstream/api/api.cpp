@@ -6,6 +6,7 @@
 #include "jetstream/advisory.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/headers.h"
+#include "jetstream/overview/refusal_report.h"
 #include "jetstream/strands.h"
 #include "jetstream/supercluster/requests.h"
 #include "subject/subject.h"
@@ -118,6 +119,7 @@ ApiError CheckOnline(const Endpoint& endpoint, const ApiRequest& request) {
 
 void SendAnswer(Account& account, Context& context, const Incoming& message, ApiAnswer& answer) {
   const std::string_view body = answer.Finish();
+  if (answer.failed()) ReportRefusedRequest(account, answer.error_number());
   if (!answer.silent()) {
     account.catalog().Add(&Totals::requests, 1);
     if (answer.failed()) account.catalog().Add(&Totals::errors, 1);
@@ -191,6 +193,7 @@ ApiAnswer::ApiAnswer(std::string_view type) : type_(type) {
 
 void ApiAnswer::Fail(const ApiError& error) {
   failed_ = true;
+  error_number_ = error.number;
   WriteError(error, json_);
 }
 

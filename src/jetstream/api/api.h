@@ -55,6 +55,7 @@ class ApiAnswer {
   /// The same for a request that was not looked at. `always` is JSON text behind the error.
   void Refuse(const ApiError& error, std::string_view always);
   bool failed() const { return failed_; }
+  int error_number() const { return error_number_; }
   /// Its client may now use new subjects. Those of a consumer reach this cluster anyway.
   Barrier barrier() const {
     if (failed_ || are_subjects_known_) return Barrier::kNone;
@@ -81,6 +82,7 @@ class ApiAnswer {
   std::string headers_;
   std::string body_;
   json::Writer json_{body_};
+  int error_number_ = 0;
   bool failed_ = false;
   bool are_subjects_known_ = false;
   bool silent_ = false;

@@ -6,6 +6,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
+#include "jetstream/overview/refusal_report.h"
 #include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/stream.h"
 #include "store/subject_filter.h"
@@ -185,6 +186,7 @@ Copied StreamSources::Copy(const store::StoredMessage& original, std::string_vie
   uint64_t sequence = 0;
   bool duplicate = false;
   error = writer_.Store(headers, stored, original.body, sequence, duplicate, &original);
+  if (error) ReportRefusedMessage(stream_, error);
   return error ? Copied::kRefused : duplicate ? Copied::kDuplicate : Copied::kStored;
 }
 

@@ -5,6 +5,7 @@
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "json/reader.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 
 namespace martlet::session {
@@ -67,12 +68,14 @@ void CloseForParseError(ClientSession& client, const proto::ErrorDetail& detail)
       }
       client.SendError(text);
       client.Log(LogLevel::kError, text);
+      ReportRefusal(client.context(), base::Refusal::kMaxControlLine);
       return client.Close(CloseReason::kMaximumControlLineExceeded);
     }
     case ParseError::kPayloadSize:
       client.Log(LogLevel::kError,
                  "maximum payload exceeded: " + std::to_string(detail.announced_bytes) + " vs " +
                      std::to_string(client.parser_limits().payload_bytes_max));
+      ReportRefusal(client, base::Refusal::kMaxPayload);
       client.SendError("Maximum Payload Violation");
       return client.Close(CloseReason::kMaximumMessagePayloadExceeded);
     case ParseError::kHeadersNotSupported:

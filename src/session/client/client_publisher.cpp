@@ -10,6 +10,7 @@
 #include "delivery/delivery.h"
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
+#include "session/client/client_refusals.h"
 #include "session/gateway/gateway_context.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/system/barriers.h"
@@ -411,6 +412,7 @@ bool ClientPublisher::MayPublish(std::string_view subject) {
 void ClientPublisher::Refuse(const char* action, const char* part, std::string_view subject) {
   context_.stats.refused.Add();
   client_.SendError("Permissions Violation for " + (action + GoQuote(subject)));
+  ReportRefusal(client_, base::Refusal::kPermissions);
   client_.Log(LogLevel::kError, "Publish Violation - " + (part + GoQuote(subject)));
 }
 

@@ -6,6 +6,7 @@
 #include "delivery/protocol_trace.h"
 #include "session/client/client_faults.h"
 #include "session/client/client_publisher.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_subscriber.h"
 #include "session/leaf/leaf_link.h"
 #include "session/lower_limit.h"
@@ -139,12 +140,14 @@ void ClientSession::Start(bool over_limit, const Beginning& beginning) {
 uint64_t ClientSession::auth_timeout_ms() const { return ToMs(listener().auth_timeout); }
 
 void ClientSession::CloseForMaximumConnections() {
+  ReportLimitOrMemory(*this, base::Refusal::kMaxConnections);
   Log(LogLevel::kError, "maximum connections exceeded");
   SendError("maximum connections exceeded");
   Close(CloseReason::kMaximumConnectionsExceeded);
 }
 
 void ClientSession::CloseForThrottling() {
+  ReportRefusal(context(), base::Refusal::kConnectionRate);
   SendError("Connection throttling is active. Please try again later.");
   Close(CloseReason::kMaximumConnectionsExceeded);
 }

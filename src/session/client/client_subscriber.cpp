@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 #include "session/departures.h"
 #include "session/lower_limit.h"
@@ -71,6 +72,7 @@ bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
     const std::string queue = op.queue.empty() ? "" : GoQuote(op.queue);
     client_.SendError("Permissions Violation for Subscription to " + subject +
                       (queue.empty() ? "" : " using queue " + queue));
+    ReportRefusal(client_, base::Refusal::kPermissions);
     client_.Log(LogLevel::kError, "Subscription Violation - Subject " + subject +
                                       (queue.empty() ? "" : ", Queue: " + queue) + ", SID " +
                                       std::string(op.sid));
@@ -91,6 +93,7 @@ bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
   const bool full = limit >= 0 && static_cast<int64_t>(subscriptions_.size()) >= limit;
   if (full ||
       !client_.context().outbox.interconnect().memory().AllowsSubscription(subscriptions_.size())) {
+    ReportLimitOrMemory(client_, base::Refusal::kMaxSubscriptions);
     client_.Log(LogLevel::kError, "maximum subscriptions exceeded");
     client_.SendError("maximum subscriptions exceeded");
     return false;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "auth/nkey.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 #include "session/client/client_subscriber.h"
 #include "session/leaf/leaf_link.h"
@@ -31,6 +32,7 @@ void ApplyNewRights(ClientSession& client) {
       static_cast<int64_t>(count) <= limits->max_subscriptions) {
     return;
   }
+  ReportRefusal(client, base::Refusal::kMaxSubscriptions);
   client.Log(LogLevel::kInfo, "maximum subscriptions exceeded");
   client.SendError("maximum subscriptions exceeded");
   client.Close(CloseReason::kMaximumSubscriptionsExceeded);
@@ -137,6 +139,7 @@ void ClientAdmission::CloseAsUnauthorized(ClientSession& client, CloseReason rea
     detail = post_quantum ? std::string(auth::kNoPostQuantumKeys) : client.login()->UserText();
   }
   if (!detail.empty()) detail.insert(0, " - ");
+  ReportRefusal(client.context(), base::Refusal::kLogin);
   client.Log(LogLevel::kError, "authentication error" + detail);
   client.SendError("Authorization Violation" + (post_quantum ? detail : ""));
   TellRefusal(client, Name(reason));
@@ -144,6 +147,7 @@ void ClientAdmission::CloseAsUnauthorized(ClientSession& client, CloseReason rea
 }
 
 void ClientAdmission::CloseForFullAccount(ClientSession& client) {
+  ReportRefusal(client, base::Refusal::kAccountConnections);
   client.Log(LogLevel::kError, "maximum account active connections exceeded");
   client.SendError("maximum account active connections exceeded");
   client.Close(CloseReason::kMaximumAccountConnectionsExceeded);

@@ -10,6 +10,7 @@
 #include "base/go_text.h"
 #include "mqtt/packet_reader.h"
 #include "mqtt/topic.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 #include "session/lower_limit.h"
 #include "session/mqtt/mqtt_account.h"
@@ -97,6 +98,7 @@ Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos) {
   const ClientSession& client = mqtt_.client();
   ShardContext& context = client.context();
   if (!MaySubscribe(key)) {
+    ReportRefusal(client, base::Refusal::kPermissions);
     client.Log(base::LogLevel::kError, "Subscription Violation - Subject " + base::GoQuote(key));
     return Reason::kNotAuthorized;
   }
@@ -110,8 +112,10 @@ Reason MqttSubscriber::Admit(const std::string& key, uint8_t qos) {
                        (known == record().filters.end() && limit >= 0 &&
                         static_cast<int64_t>(record().filters.size()) >= limit) ||
                        !FitsInRecord(key, qos);
-  if (is_full) client.Log(base::LogLevel::kError, "maximum subscriptions exceeded");
-  return is_full ? Reason::kQuotaExceeded : Reason::kSuccess;
+  if (!is_full) return Reason::kSuccess;
+  ReportLimitOrMemory(client, base::Refusal::kMaxSubscriptions);
+  client.Log(base::LogLevel::kError, "maximum subscriptions exceeded");
+  return Reason::kQuotaExceeded;
 }
 
 // The acks of retained messages come between the SUBSCRIBEs, and do not depend on them.

@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "base/unique_fd.h"
+#include "session/client/client_refusals.h"
 #include "session/listener_table.h"
 #include "shard/shard.h"
 
@@ -24,6 +25,8 @@ void Listener::Open(int fd) { acceptor_.Start(shard_.loop(), shard_.context().ti
 
 void Listener::LogError(int error, uint64_t pause_ms) {
   if (!shard_.admission().MayReportAcceptError(pause_ms)) return;
+  if (error == EMFILE || error == ENFILE)
+    session::ReportRefusal(shard_.context(), base::Refusal::kDescriptors);
   const bool is_unix = session::RowOf(id_).family == session::ListenerRow::Family::kUnix;
   const char* const kind = id_ == session::ListenerId::kLeaves ? "Leafnode"
                            : id_ == session::ListenerId::kMqtt ? "MQTT"

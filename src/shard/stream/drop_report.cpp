@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "session/client/client_refusals.h"
 
 namespace martlet::shard {
 
@@ -16,6 +17,7 @@ void DropReport::OnTimer() {
   const uint64_t dropped = std::exchange(dropped_, 0) + context_.outbox.TakeDropped();
   if (dropped == 0) return;
   context_.stats.lost_for_streams.Add(dropped);
+  session::ReportRefusal(context_, base::Refusal::kStalled);
   LOG_WARN(context_.log, "JetStream is stalled: dropped %llu messages from routes or other streams",
            static_cast<unsigned long long>(dropped));
 }

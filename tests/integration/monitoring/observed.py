@@ -1,6 +1,7 @@
 """Clients that give the monitor something to show, and readers of its pages."""
 import contextlib
 import json
+import os
 import socket
 import threading
 
@@ -41,9 +42,13 @@ def diagnoses(server, kind):
     return [one for one in server.json("/diagz")["diagnoses"] if one["kind"] == kind]
 
 
-def problems(page):
-    """The diagnoses in a /diagz, except those that correctly report a busy test machine."""
-    return [one for one in page["diagnoses"] if one["kind"] not in ("overload", "slow_sync")]
+def wait_for_only(server, *kinds):
+    """Until it has just these diagnoses. `overload` is excused only while the test machine really lacks CPUs."""
+    def are_all():
+        is_busy = os.getloadavg()[0] > len(os.sched_getaffinity(0))
+        found = [one["kind"] for one in server.json("/diagz")["diagnoses"]]
+        return tuple(kind for kind in found if kind != "overload" or not is_busy) == kinds
+    wait_for(are_all, lambda: f"only {kinds}: {server.json('/diagz')['diagnoses']}")
 
 
 def wait_for_diagnosis(server, kind, words=""):

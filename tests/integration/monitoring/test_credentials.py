@@ -43,7 +43,8 @@ def test_a_mistake_is_reported_before_a_restart_shows_it(server, martlet, mistak
     warning = diagnoses(first, "route_credentials")[0]
     assert text in warning["text"]
     assert warning["severity"] == "warning"
-    assert text in run(martlet, "can-stop", first)[1]
+    status, output = run(martlet, "can-stop", first, "--wait", "30s")
+    assert status == 4 and text in output
     second.kill()
     second.start()
     wait_for(lambda: diagnoses(second, "missing_route"), "the warning was right")

@@ -5,7 +5,7 @@ import urllib.parse
 import pytest
 
 from harness import Server, wait_for
-from observed import log_in, problems, scrape, start_cluster, wait_for_diagnosis
+from observed import log_in, scrape, start_cluster, wait_for_diagnosis, wait_for_only
 from replicated import accounts
 from roaming_client import RoamingClient
 from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
@@ -60,7 +60,8 @@ def test_any_member_finds_what_is_beyond_the_limit_of_the_list(cluster):
     assert [one["kind"] for one in details(member, "ORDERS", "c7")["causes"]] == ["no_workers"]
     assert select(member, acc="OTHER", stream="ORDERS")["streams"] == []
     assert select(member, acc="APP", stream="ORDERS", consumer="absent")["streams"][0]["consumers"] == []
-    assert problems(listed) == [] and select(member, acc="absent")["can_stop"] == listed["can_stop"]
+    assert select(member, acc="absent")["can_stop"] == listed["can_stop"]
+    wait_for_only(member)
 
 
 def test_invalid_selections_are_refused(alone):
@@ -108,7 +109,7 @@ def test_stuck_consumers_are_diagnosed_on_each_member_until_they_go_on(cluster):
     app.add_stream("DEAD", subjects=["$DLQ.>"], storage="memory")
     app.ack(blocker)
     member = cluster.followers("S")[0]
-    wait_for(lambda: problems(member.json("/diagz")) == [], lambda: str(member.json("/diagz")["diagnoses"]))
+    wait_for_only(member)
     wait_for(lambda: scrape(leader).sum("martlet_dead_letters_total") == 3, "three dead letters")
     assert scrape(leader).sum("martlet_consumer_dead_letters_total", consumer="bad") == 3
 
@@ -124,4 +125,4 @@ def test_a_full_window_and_dropped_dead_letters_on_a_single_server(alone):
     assert wait_for_diagnosis(alone, "dead_letters_failing", "2 dying messages, and goes on")["severity"] == "warning"
     app.api("STREAM.PURGE.T")
     wait_for(lambda: scrape(alone).sum("martlet_dropped_dead_letters_total") == 2, "both are dropped")
-    assert [one["kind"] for one in problems(alone.json("/diagz"))] == ["order_window_full"]
+    wait_for_only(alone, "order_window_full")
