@@ -1,6 +1,7 @@
 #include "resolver/store.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 
 #include <absl/strings/escaping.h>
@@ -14,6 +15,7 @@ namespace {
 
 constexpr char kJwtSuffix[] = ".jwt";
 constexpr char kProofSuffix[] = ".jwt.deleted";
+constexpr char kTurnSuffix[] = ".jwt.turn";
 constexpr std::string_view kReissued = "jwt was re-issued after the delete";
 
 std::array<uint8_t, 32> DigestOf(std::string_view text) {
@@ -60,10 +62,25 @@ Store::Store(std::unique_ptr<Files> files, const Options& options)
       system_account_(options.system_account),
       is_cache_(options.resolver.kind == ResolverOptions::Kind::kCache),
       allows_delete_(is_cache_ || options.resolver.allow_delete),
-      keeps_proofs_(!is_cache_ && !options.resolver.hard_delete),
+      takes_deleted_jwts_(!is_cache_ && options.resolver.hard_delete),
       limit_(LimitOf(options.resolver)),
       ttl_seconds_(std::chrono::ceil<std::chrono::seconds>(options.resolver.ttl).count()),
       operators_(options.access.operators) {}
+
+std::string Turn::Text() const { return std::to_string(deleted_at) + " " + std::to_string(count); }
+
+std::optional<Turn> Turn::Parse(std::string_view text) {
+  const auto read = [](std::string_view digits, int64_t& number) {
+    const auto end = std::from_chars(digits.data(), digits.data() + digits.size(), number);
+    return end.ec == std::errc() && end.ptr == digits.data() + digits.size();
+  };
+  const size_t blank = text.find(' ');
+  Turn turn;
+  if (blank == text.npos || !read(text.substr(0, blank), turn.deleted_at) ||
+      !read(text.substr(blank + 1), turn.count) || turn.count < 1 || turn.count > INT64_MAX / 2)
+    return std::nullopt;
+  return turn;
+}
 
 Store::Entry Store::Find(std::string_view account) const {
   const auto found = entries_.find(account);
@@ -99,8 +116,10 @@ absl::Status Store::Scan(bool all, int64_t now, absl::FunctionRef<void(AccountJw
       --jwts_;
     }
   }
-  // Backwards, so that a proof comes before its JWT.
+  // Backwards, so that a turn comes before its proof, and that before its JWT.
   for (auto name = names->rbegin(); name != names->rend(); ++name) {
+    if (absl::Status status = ScanTurn(AccountOfFile(*name, kTurnSuffix)); !status.ok())
+      return status;
     if (const std::string deleted = AccountOfFile(*name, kProofSuffix); !deleted.empty()) {
       if (absl::Status status = ScanProof(deleted, now); !status.ok()) return status;
     }
@@ -124,10 +143,42 @@ absl::Status Store::Scan(bool all, int64_t now, absl::FunctionRef<void(AccountJw
   return absl::OkStatus();
 }
 
+// `account` is empty for a file with another purpose. A damaged turn leaves the deletion in force.
+absl::Status Store::ScanTurn(const std::string& account) {
+  if (account.empty() || is_cache_) return absl::OkStatus();
+  const absl::StatusOr<std::string> text = files_->Read(account + kTurnSuffix);
+  if (!text.ok()) return text.status();
+  Turn& known = entries_[account].turn;
+  known = std::max(known, Turn::Parse(*text).value_or(Turn()));
+  return absl::OkStatus();
+}
+
+absl::Status Store::TakeTurn(const std::string& account, Turn turn) {
+  Entry& entry = entries_[account];
+  entry.turn = turn;
+  needs_sync_ = true;
+  const bool undoes = turn.Undoes(entry.deleted_at);
+  if (undoes) entry.deleted_at = kNever;
+  absl::Status status = files_->Write(account + kTurnSuffix, turn.Text(), /*is_durable=*/true);
+  if (!undoes || !std::exchange(entry.has_proof, false)) return status;
+  // A power cut must not leave neither of the two files.
+  if (status.ok()) status = Sync();
+  needs_sync_ = true;
+  return status.ok() ? files_->Remove(account + kProofSuffix) : status;
+}
+
+absl::Status Store::CountTurn(const std::string& account, int64_t deleted_at, bool undoes) {
+  Turn turn = std::max(Find(account).turn, Turn{deleted_at, 0});
+  turn.count += turn.Undoes(deleted_at) == undoes ? 2 : 1;
+  return TakeTurn(account, turn);
+}
+
 absl::Status Store::ScanProof(const std::string& account, int64_t now) {
   const absl::StatusOr<std::string> proof = files_->Read(account + kProofSuffix);
   if (!proof.ok()) return proof.status();
   Entry& entry = entries_[account];
+  // A crash has come between the two steps of a turn.
+  if (entry.turn.Undoes(TimesOf(*proof).issued_at)) return absl::OkStatus();
   entry.has_proof = true;
   entry.deleted_at = TimesOf(*proof).issued_at;
   // A crash may have come between the two steps of a deletion. Older releases of nats-server kept
@@ -169,14 +220,14 @@ absl::Status Store::Push(AccountJwt jwt, int64_t now, News& news) {
   const absl::StatusOr<bool> loses = StoredWins(jwt, /*wins_ties=*/true);
   if (!loses.ok()) return loses.status();
   if (*loses) return absl::FailedPreconditionError(std::string(kOlderThanStored));
-  const auto found = entries_.find(jwt.account());
-  if (found != entries_.end() && jwt.claims().issued_at <= found->second.deleted_at) {
-    if (found->second.has_proof || keeps_proofs_) {
-      return absl::FailedPreconditionError("jwt was deleted, it must be re-issued");
-    }
-    found->second.deleted_at = kNever;
-  }
-  const absl::Status written = Write(std::move(jwt), /*is_durable=*/true, now, news);
+  const std::string account = jwt.account();
+  const Entry before = Find(account);
+  const bool is_deleted = jwt.claims().issued_at <= before.deleted_at;
+  if (is_deleted && !takes_deleted_jwts_)
+    return absl::FailedPreconditionError("jwt was deleted, it must be re-issued");
+  // The JWT comes first, so that the deletion stays in force if this fails or is interrupted.
+  absl::Status written = Write(std::move(jwt), /*is_durable=*/true, now, news);
+  if (written.ok() && is_deleted) written = CountTurn(account, before.deleted_at, /*undoes=*/true);
   return written.ok() ? Sync() : written;
 }
 
@@ -224,7 +275,7 @@ absl::Status Store::RemoveJwt(const std::string& account) {
   const auto found = entries_.find(account);
   if (found == entries_.end()) return absl::OkStatus();
   jwts_ -= std::exchange(found->second.has_jwt, false) ? 1 : 0;
-  if (found->second.deleted_at == kNever) entries_.erase(found);
+  if (found->second.deleted_at == kNever && found->second.turn.count == 0) entries_.erase(found);
   return absl::OkStatus();
 }
 
@@ -239,7 +290,12 @@ std::vector<std::string> Store::Delete(const Deletion& deletion, std::string_vie
                                        News& news) {
   std::vector<std::string> errors;
   for (const std::string& account : deletion.accounts) {
+    const Entry before = Find(account);
     absl::Status status = DeleteOne(account, deletion.issued_at, proof, news);
+    // It must also win against a push that this server has missed.
+    const int64_t known = std::max(before.deleted_at, before.turn.deleted_at);
+    if (takes_deleted_jwts_ && deletion.issued_at <= known && !absl::IsAlreadyExists(status))
+      status.Update(CountTurn(account, known, /*undoes=*/false));
     if (status.ok()) status = Sync();
     if (!status.ok()) errors.emplace_back(status.message());
   }
@@ -258,7 +314,7 @@ absl::Status Store::DeleteOne(const std::string& account, int64_t issued_at, std
   Entry& entry = entries_[account];
   entry.deleted_at = std::max(entry.deleted_at, issued_at);
   absl::Status status;
-  if (keeps_proofs_ && issued_at >= before.deleted_at) {
+  if (issued_at >= before.deleted_at) {
     status = files_->Write(account + kProofSuffix, proof, /*is_durable=*/true);
     entry.has_proof = status.ok();
     needs_sync_ = true;
@@ -286,9 +342,30 @@ void Store::Merge(std::string_view pack, int64_t now, News& news) {
   }
 }
 
+absl::Status Store::MergeProof(const std::string& account, std::string_view proof, int64_t now,
+                               News& news) {
+  const Entry entry = Find(account);
+  const int64_t issued_at = TimesOf(proof).issued_at;
+  const bool is_done =
+      !entry.has_jwt && issued_at <= entry.deleted_at && (entry.has_proof || is_cache_);
+  if (!allows_delete_ || is_done || entry.turn.Undoes(issued_at)) return absl::OkStatus();
+  absl::Status status = CheckProof(account, proof, now);
+  if (status.ok()) status = DeleteOne(account, issued_at, proof, news);
+  return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
+}
+
+// It has no signature. But its sender is in the system account, and so could push the JWT as well.
+absl::Status Store::MergeTurn(const std::string& account, std::string_view text) {
+  const std::optional<Turn> turn = Turn::Parse(text);
+  if (!turn) return absl::InvalidArgumentError(account + ": the turn of its deletion is malformed");
+  if (!takes_deleted_jwts_ || *turn <= Find(account).turn) return absl::OkStatus();
+  return TakeTurn(account, *turn);
+}
+
 absl::Status Store::MergeLine(std::string_view line, int64_t now, News& news) {
   const bool is_proof = line.starts_with('-');
-  line.remove_prefix(is_proof ? 1 : 0);
+  const bool is_turn = line.starts_with('+');
+  line.remove_prefix(is_proof || is_turn ? 1 : 0);
   const size_t bar = line.find('|');
   if (bar == line.npos)
     return absl::InvalidArgumentError("line in package didn't contain 2 entries");
@@ -297,16 +374,8 @@ absl::Status Store::MergeLine(std::string_view line, int64_t now, News& news) {
   if (!IsAccountKey(account)) {
     return absl::InvalidArgumentError("key to merge is not a valid public account key");
   }
-  if (is_proof) {
-    const Entry entry = Find(account);
-    const int64_t issued_at = TimesOf(token).issued_at;
-    const bool is_done =
-        !entry.has_jwt && issued_at <= entry.deleted_at && (entry.has_proof || !keeps_proofs_);
-    if (!allows_delete_ || is_done) return absl::OkStatus();
-    absl::Status status = CheckProof(account, token, now);
-    if (status.ok()) status = DeleteOne(account, issued_at, token, news);
-    return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
-  }
+  if (is_proof) return MergeProof(account, token, now, news);
+  if (is_turn) return MergeTurn(account, token);
   if (Has(account, token)) return absl::OkStatus();
   AccountJwt jwt = DecodeAccount(token, operators_, now);
   if (!jwt.ok()) return absl::InvalidArgumentError(account + ": " + jwt.error);
@@ -334,7 +403,7 @@ std::vector<std::string> Store::List(int64_t now) const {
 }
 
 absl::StatusOr<std::vector<std::string>> Store::Pack(std::string& cursor, size_t bytes_max,
-                                                     bool with_expired, int64_t now) {
+                                                     bool is_for_server, int64_t now) {
   std::vector<std::string> lines;
   size_t bytes = 0;
   for (auto next = entries_.upper_bound(cursor); next != entries_.end() && bytes < bytes_max;
@@ -342,7 +411,9 @@ absl::StatusOr<std::vector<std::string>> Store::Pack(std::string& cursor, size_t
     const auto& [account, entry] = *next;
     cursor = account;
     const bool has_jwt = entry.has_jwt && entry.issued_at > entry.deleted_at &&
-                         (with_expired || entry.IsLiveAt(now));
+                         (is_for_server || entry.IsLiveAt(now));
+    if (is_for_server && entry.turn.count > 0 && entry.turn.deleted_at >= entry.deleted_at)
+      bytes += lines.emplace_back("+" + account + "|" + entry.turn.Text()).size();
     if (!has_jwt && !entry.has_proof) continue;
     const auto text = files_->Read(account + (has_jwt ? kJwtSuffix : kProofSuffix));
     if (absl::IsNotFound(text.status())) continue;
@@ -374,6 +445,7 @@ void Store::Export(handover::Writer& out) const {
     out.Number(static_cast<uint64_t>(std::max<int64_t>(entry.used_at, 0)));
     out.Flag(entry.has_jwt);
     out.Flag(entry.has_proof);
+    if (entry.turn.count > 0) out.Text(entry.turn.Text());
   }
 }
 
@@ -394,6 +466,7 @@ void Store::Import(handover::Reader& in) {
     entry.used_at = static_cast<int64_t>(one.Number(INT64_MAX));
     entry.has_jwt = one.Flag();
     entry.has_proof = one.Flag();
+    if (one.more()) entry.turn = Turn::Parse(one.Text()).value_or(Turn());
     if (entries_.try_emplace(std::string(account), entry).second && entry.has_jwt) ++jwts_;
   }
 }

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <array>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,8 +39,22 @@ struct News {
   std::vector<std::string> errors;
 };
 
+/// What has followed a deletion with `hard_delete`. Of two, the greater one is the later.
+struct Turn {
+  int64_t deleted_at = INT64_MIN;
+  int64_t count = 0;  // odd: a push has undone that deletion; even: it was deleted again
+
+  bool Undoes(int64_t deletion) const { return count % 2 == 1 && deletion <= deleted_at; }
+  std::string Text() const;
+  static std::optional<Turn> Parse(std::string_view text);
+  friend auto operator<=>(const Turn&, const Turn&) = default;
+};
+
 /// Decides which JWT of an account counts, and keeps it as `{account}.jwt`. The proof of a deletion
 /// is `{account}.jwt.deleted`. Only hashes and times are in memory. Times are Unix seconds.
+///
+/// With `hard_delete`, an operator may push a JWT again that a deletion covers. The times of the
+/// JWTs cannot tell which of the two came last, so `{account}.jwt.turn` counts such turns.
 ///
 /// A change that is valid but cannot be written is reported as an error and is still in the news,
 /// unless it is a new account: a revocation must not wait for a disk.
@@ -63,8 +79,8 @@ class Store {
   /// Empty: there is none.
   absl::StatusOr<std::string> Load(const std::string& account, int64_t now);
 
-  /// For a JWT that an operator sends. It is refused if it is older than the stored one or than a
-  /// deletion. After success it is on the disk.
+  /// For a JWT that an operator sends. It is refused if it is older than the stored one or,
+  /// without `hard_delete`, than a deletion. After success it is on the disk.
   absl::Status Push(AccountJwt jwt, int64_t now, News& news);
   /// For one from another server or the configuration, which is ignored in these cases. All servers
   /// choose the same of two that are equally old. Call Sync() afterwards.
@@ -79,9 +95,10 @@ class Store {
   std::string Hash(int64_t now) const;
   std::vector<std::string> List(int64_t now) const;
   /// Returns about `bytes_max` of the lines `{account}|{jwt}` and `-{account}|{proof}` after the
-  /// account `cursor`, and moves that. None: the end.
+  /// account `cursor`, and moves that. None: the end. A server also gets expired JWTs, and
+  /// `+{account}|{turn}` before those lines.
   absl::StatusOr<std::vector<std::string>> Pack(std::string& cursor, size_t bytes_max,
-                                                bool with_expired, int64_t now);
+                                                bool is_for_server, int64_t now);
 
   /// Of a cache: removes the files that have not been used for their time to live.
   absl::Status Expire(int64_t now);
@@ -102,6 +119,7 @@ class Store {
     int64_t expires = 0;
     int64_t used_at = 0;
     int64_t deleted_at = kNever;
+    Turn turn = {};
     bool has_jwt = false;
     bool has_proof = false;  // on the disk
 
@@ -111,6 +129,12 @@ class Store {
   Entry Find(std::string_view account) const;
   void Track(const std::string& account, std::string_view token, int64_t now);
   absl::Status ScanProof(const std::string& account, int64_t now);
+  absl::Status ScanTurn(const std::string& account);
+  absl::Status TakeTurn(const std::string& account, Turn turn);
+  absl::Status CountTurn(const std::string& account, int64_t deleted_at, bool undoes);
+  absl::Status MergeTurn(const std::string& account, std::string_view text);
+  absl::Status MergeProof(const std::string& account, std::string_view proof, int64_t now,
+                          News& news);
   absl::StatusOr<bool> StoredWins(const AccountJwt& jwt, bool wins_ties);
   absl::Status Write(AccountJwt jwt, bool is_durable, int64_t now, News& news);
   absl::Status MakeRoom(int64_t now);
@@ -124,7 +148,7 @@ class Store {
   const std::string system_account_;
   const bool is_cache_;
   const bool allows_delete_;
-  const bool keeps_proofs_;
+  const bool takes_deleted_jwts_;
   const int64_t limit_;
   const int64_t ttl_seconds_;  // 0: none
   std::vector<TrustedOperator> operators_;

@@ -1,7 +1,7 @@
 // The claims of an account behind the signature, and the HTTP response in which its JWT may come.
 //
 // Input: one byte: odd for version 1; then the member `nats`. The same text is read as a response,
-// and as the location of a redirect.
+// as the location of a redirect, and as the turn of a deletion.
 // Held to be true: a catalog takes every valid account, with one place for the token of each
 // import.
 #include <cstdint>
@@ -16,6 +16,7 @@
 #include "http/target.h"
 #include "input.h"
 #include "resolver/account_jwt.h"
+#include "resolver/store.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace martlet;  // NOLINT(google-build-using-namespace)
@@ -29,6 +30,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(next->resource.starts_with('/'));
     CHECK((next->url.host + next->resource).find_first_of(" \r\n") == std::string::npos);
   }
+  if (const auto turn = resolver::Turn::Parse(text))
+    CHECK(resolver::Turn::Parse(turn->Text()) == turn);
 
   resolver::AccountJwt jwt = resolver::ReadAccount(
       {.claims = "{}", .nats = text, .version = version, .subject = kAccount});

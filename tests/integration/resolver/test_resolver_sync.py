@@ -64,8 +64,24 @@ def test_a_sync_does_not_undo_a_hard_deletion(cluster):
     cluster.tell_all(first, 1, "$SYS.REQ.CLAIMS.DELETE", realm.deletion(deleted))
     cluster.add(preload=[deleted, marker])
     await_file(first, marker)
-    assert (has_file(first, deleted), has_file(first, deleted, ".jwt.deleted")) == (None, None)
+    assert has_file(first, deleted) is None
     assert not admits(first, deleted)
+
+
+def test_a_hard_deletion_and_a_later_push_reach_a_member_that_was_down(cluster):
+    account = cluster.realm.account()
+    first, second = (cluster.add(options="allow_delete: true, hard_delete: true", preload=[account]) for _ in range(2))
+    token = wait_for(lambda: has_file(first, account), "the preloaded JWT")
+    for subject, body, is_admitted in [("$SYS.REQ.CLAIMS.DELETE", cluster.realm.deletion(account), False),
+                                       (UPDATE, token, True)]:
+        second.kill()
+        assert '"code":200' in cluster.tell_all(first, 1, subject, body)[0]
+        first.kill()
+        first.start()
+        second.start()
+        wait_for(lambda wanted=is_admitted: (has_file(second, account) is not None) == wanted, "the sync")
+        for member in (first, second):
+            wait_for(lambda member=member, wanted=is_admitted: admits(member, account) == wanted, "the last request")
 
 
 def test_a_member_that_was_down_learns_that_an_account_has_expired(cluster):
