@@ -26,10 +26,10 @@ bool ChangeFormat(Disk& disk, Choose choose) {
 }  // namespace
 
 std::optional<Format> ParseFormat(std::string_view text) {
-  if (text.size() != 2 || text[1] != '\n') return std::nullopt;
-  const int number = text[0] - '0';
-  if (number < 1 || number > static_cast<int>(Format::kOffloaded)) return std::nullopt;
-  return static_cast<Format>(number);
+  for (int number = 1; number <= static_cast<int>(Format::kDataKeys); ++number) {
+    if (text == std::to_string(number) + "\n") return static_cast<Format>(number);
+  }
+  return std::nullopt;
 }
 
 std::optional<Format> ReadFormat(Disk& disk) {

@@ -22,6 +22,7 @@ enum class Format : uint8_t {
   kQueues = 7,  // consumers may have held or dying messages; for good, and it includes all others
   kParallelWrites = 8,  // a Raft log may have batches that were written at the same time
   kOffloaded = 9,       // blocks may have stubs, whose messages are in a bucket
+  kDataKeys = 10,  // there may be several data keys, and objects with keys of their own; for good
 };
 
 /// Reads the content of kFormatFile. Nothing: this release does not know it.

@@ -1,10 +1,13 @@
 #include "store/store_key.h"
 
 #include <array>
+#include <charconv>
 #include <cstring>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <absl/status/status.h>
 #include <openssl/crypto.h>
@@ -19,9 +22,11 @@ namespace martlet::store {
 namespace {
 
 constexpr const char* kKeyDirectory = "keys";
+// Outside that directory, which an operator may restore from a backup.
+constexpr const char* kKeyCountCheckpoint = "key_count";
 constexpr uint32_t kKeyRoundsMax = 10'000'000;
 
-// Little endian. The sealed data key follows it.
+// Little endian. The sealed data keys follow it, the oldest first.
 struct WrapHead {
   uint32_t rounds = 0;
   std::array<unsigned char, 16> salt{};
@@ -40,6 +45,22 @@ struct SecretKey {
   CipherKey bytes{};
 };
 
+struct DataKeys {
+  DataKeys() = default;
+  DataKeys(const DataKeys&) = delete;
+  DataKeys& operator=(const DataKeys&) = delete;
+  ~DataKeys() { ::OPENSSL_cleanse(all.data(), bytes().size()); }
+
+  std::string_view bytes() const {
+    return {reinterpret_cast<const char*>(all.data()), all.size() * sizeof(CipherKey)};
+  }
+  void AddRandom() {
+    CHECK(::RAND_priv_bytes(all.emplace_back().data(), static_cast<int>(sizeof(CipherKey))) == 1);
+  }
+
+  std::vector<CipherKey> all;  // the oldest first
+};
+
 // The configured key may be a password, so guessing has to be slow.
 std::unique_ptr<Cipher> WrappingCipher(std::string_view key, const WrapHead& head,
                                        Algorithm algorithm) {
@@ -54,9 +75,11 @@ std::unique_ptr<Cipher> WrappingCipher(std::string_view key, const WrapHead& hea
 }
 
 bool UnwrapKey(std::string_view wrapped, std::string_view key, Algorithm algorithm,
-               SecretKey& data_key) {
+               DataKeys& keys) {
+  constexpr size_t kOtherBytes = sizeof(WrapHead) + Cipher::kSealBytes;
   WrapHead head;
-  if (key.empty() || wrapped.size() != sizeof head + sizeof(CipherKey) + Cipher::kSealBytes) {
+  if (key.empty() || wrapped.size() <= kOtherBytes ||
+      (wrapped.size() - kOtherBytes) % sizeof(CipherKey) != 0) {
     return false;
   }
   std::memcpy(&head, wrapped.data(), sizeof head);
@@ -66,19 +89,22 @@ bool UnwrapKey(std::string_view wrapped, std::string_view key, Algorithm algorit
   if (cipher == nullptr || !cipher->Open(head.text(), wrapped.substr(sizeof head), text)) {
     return false;
   }
-  std::memcpy(data_key.bytes.data(), text.data(), text.size());
+  // With room for a new one, since growing would leave a copy behind.
+  keys.all.reserve(text.size() / sizeof(CipherKey) + 1);
+  keys.all.resize(text.size() / sizeof(CipherKey));
+  std::memcpy(keys.all.data(), text.data(), text.size());
   ::OPENSSL_cleanse(text.data(), text.size());
   return true;
 }
 
 // Empty if OpenSSL refuses.
-std::string WrapKey(const SecretKey& data_key, const KeySettings& settings) {
+std::string WrapKey(const DataKeys& keys, const KeySettings& settings) {
   WrapHead head = {.rounds = settings.rounds};
   CHECK(::RAND_bytes(head.salt.data(), static_cast<int>(head.salt.size())) == 1);
   const std::unique_ptr<Cipher> cipher = WrappingCipher(settings.key, head, settings.algorithm);
   if (cipher == nullptr) return {};
   std::string wrapped(head.text());
-  wrapped.append(reinterpret_cast<const char*>(data_key.bytes.data()), data_key.bytes.size());
+  wrapped.append(keys.bytes());
   cipher->Seal(head.text(), wrapped, sizeof head);
   return wrapped;
 }
@@ -88,15 +114,12 @@ absl::Status NoAlgorithm() {
       "OpenSSL does not offer the cipher here: choose another one with jetstream.cipher");
 }
 
-absl::StatusOr<KeyChange> FindDataKey(std::string_view wrapped, const KeySettings& settings,
-                                      SecretKey& data_key) {
-  if (wrapped.empty()) {
-    CHECK(::RAND_priv_bytes(data_key.bytes.data(), static_cast<int>(data_key.bytes.size())) == 1);
-    return KeyChange::kCreated;
-  }
-  if (UnwrapKey(wrapped, settings.key, settings.algorithm, data_key)) return KeyChange::kNone;
-  if (UnwrapKey(wrapped, settings.previous_key, settings.algorithm, data_key)) {
-    return KeyChange::kRewrapped;
+absl::StatusOr<KeyChange> FindDataKeys(std::string_view wrapped, const KeySettings& settings,
+                                       DataKeys& keys) {
+  if (wrapped.empty()) return KeyChange::kCreated;
+  if (UnwrapKey(wrapped, settings.key, settings.algorithm, keys)) return KeyChange::kNone;
+  if (UnwrapKey(wrapped, settings.previous_key, settings.algorithm, keys)) {
+    return KeyChange::kRotated;
   }
   if (Cipher::Create({}, settings.algorithm) == nullptr) return NoAlgorithm();
   return absl::FailedPreconditionError(
@@ -104,6 +127,28 @@ absl::StatusOr<KeyChange> FindDataKey(std::string_view wrapped, const KeySetting
           ? "it is encrypted with another key: correct jetstream.key, or name the old one in "
             "jetstream.prev_key"
           : "it is encrypted with another key than jetstream.key and jetstream.prev_key");
+}
+
+// With the key file from before a rotation, newer records would pass for damage.
+absl::Status CheckKeyCount(Disk& disk, size_t keys) {
+  Checkpoint count(disk, kKeyCountCheckpoint);
+  std::string text;
+  size_t used = 0;
+  if (count.Load(text)) std::from_chars(text.data(), text.data() + text.size(), used);
+  if (count.refused()) return absl::UnavailableError(count.read_error());
+  if (keys >= used) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      std::string(kKeyCheckpoint) +
+      ".a and .b are older than the last change of its key: restore them from a later backup");
+}
+
+// After the keys are durable, and before the newest one is used.
+bool SaveKeyCount(Disk& disk, size_t keys) {
+  if (keys == 1) return true;
+  Checkpoint count(disk, kKeyCountCheckpoint);
+  std::string text;
+  const bool is_saved = count.Load(text) && count.copies_agree() && text == std::to_string(keys);
+  return (is_saved || count.SaveTwice(std::to_string(keys))) && disk.SyncDirectory(".");
 }
 
 }  // namespace
@@ -126,22 +171,27 @@ absl::StatusOr<KeyChange> UnlockStore(Disk& disk, const KeySettings& settings,
     return absl::FailedPreconditionError("it is encrypted: set jetstream.key");
   }
 
-  SecretKey data_key;
-  absl::StatusOr<KeyChange> change = FindDataKey(wrapped, settings, data_key);
+  DataKeys keys;
+  absl::StatusOr<KeyChange> change = FindDataKeys(wrapped, settings, keys);
   if (!change.ok()) return change;
-  std::unique_ptr<Cipher> cipher = Cipher::Create(data_key.bytes, settings.algorithm);
+  if (absl::Status status = CheckKeyCount(disk, keys.all.size()); !status.ok()) return status;
+  if (*change != KeyChange::kNone) keys.AddRandom();
+  std::unique_ptr<Cipher> cipher = Cipher::Create(keys.all.back(), settings.algorithm,
+                                                  std::span(keys.all).first(keys.all.size() - 1));
   const bool rewraps =
       *change != KeyChange::kNone || wrapped.back() != static_cast<char>(settings.algorithm);
-  if (rewraps) wrapped = WrapKey(data_key, settings);
+  if (rewraps) wrapped = WrapKey(keys, settings);
   if (cipher == nullptr || wrapped.empty()) return NoAlgorithm();
+  const Format format = cipher->has_older_keys() ? Format::kDataKeys : Format::kEncoded;
   // After an interrupted rotation the previous key still opens one of the two files.
   if ((rewraps || !checkpoint.copies_agree()) &&
-      !(RaiseFormat(disk, Format::kEncoded) && disk.MakeDirectory(kKeyDirectory) &&
-        disk.SyncDirectory(".") && checkpoint.SaveTwice(wrapped))) {
+      !(RaiseFormat(disk, format) && disk.MakeDirectory(kKeyDirectory) && disk.SyncDirectory(".") &&
+        checkpoint.SaveTwice(wrapped))) {
     return absl::UnavailableError(disk.error());
   }
   // A process that was killed may have left the names unsynced.
-  if (!disk.SyncDirectory(kKeyDirectory)) return absl::UnavailableError(disk.error());
+  if (!disk.SyncDirectory(kKeyDirectory) || !SaveKeyCount(disk, keys.all.size()))
+    return absl::UnavailableError(disk.error());
   disk.set_cipher(std::move(cipher));
   return change;
 }

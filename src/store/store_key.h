@@ -21,8 +21,8 @@ struct KeySettings {
 
 enum class KeyChange : uint8_t {
   kNone,
-  kCreated,    // the store was not encrypted before
-  kRewrapped,  // previous_key has opened it, and from now on only key does
+  kCreated,  // the store was not encrypted before
+  kRotated,  // previous_key has opened it; from now on only key does, and it has a new data key
 };
 
 /// The path of the checkpoint with the data key.
@@ -32,7 +32,8 @@ inline constexpr const char* kKeyCheckpoint = "keys/store";
 /// anything else reads the store, the journal included.
 ///
 /// The files are encrypted with a random data key, which is stored wrapped by the configured key.
-/// So a new key or algorithm rewrites one checkpoint. The call may be interrupted and repeated.
+/// A new key adds a data key for all that is written from then on; the earlier ones stay for
+/// reading. The call may be interrupted and repeated.
 ///
 /// `has_encrypted_files` prevents a new data key where the old one was lost. A wrong, missing or
 /// lost key is kFailedPrecondition and changes nothing; a refusal of the disk is kUnavailable.

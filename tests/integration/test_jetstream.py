@@ -104,8 +104,8 @@ def test_a_directory_that_cannot_be_made(server, tmp_path):
 
 def test_a_directory_of_another_version(server, tmp_path):
     (tmp_path / "martlet").mkdir()
-    (tmp_path / "martlet" / "format").write_text("10\n")
-    with pytest.raises(RuntimeError, match='has format "10", which this version cannot read'):
+    (tmp_path / "martlet" / "format").write_text("11\n")
+    with pytest.raises(RuntimeError, match='has format "11", which this version cannot read'):
         server("-js", "-sd", tmp_path)
 
 

@@ -9,6 +9,9 @@
 
 #include "base/go_text.h"
 #include "jetstream/offload/shard_offload.h"
+#include "jetstream/replication/meta_state.h"
+#include "jetstream/stream_registry.h"
+#include "store/cipher.h"
 
 namespace martlet::jetstream {
 
@@ -17,6 +20,18 @@ bool FolderKeeper::TryClaim() {
   if ((is_claimed() && now_ms() < renew_at_ms_) || !steps_.Begin(claim_retry_)) return false;
   OffloadFolder folder =
       state().empty() ? OffloadFolder{RandomHex(kNameBytes), NewObjectKey()} : state().folder();
+  // A new key takes a restart, so the claim comes before the first upload after it.
+  if (const store::Cipher* const cipher = context_.disk->cipher();
+      cipher != nullptr && cipher->has_older_keys() &&
+      !std::exchange(folder.has_object_keys, true)) {
+    const std::string lacking =
+        context_.engine.registry->ServersWithout(context_.engine, &ServerRecord::has_object_keys);
+    if (!lacking.empty()) {
+      steps_.Fail("the store's key has changed, and objects with new keys need an upgrade of " +
+                  lacking);
+      return true;
+    }
+  }
   steps_.List(folder.name, "", [this, folder](const OffloadSteps::Names& names) mutable {
     if (names.empty() && !state().objects().empty())
       return steps_.Fail("the bucket has nothing in the stream's folder " + folder.name +

@@ -20,7 +20,11 @@
 namespace martlet::jetstream {
 namespace {
 
-std::unique_ptr<store::Cipher> CipherOfObjects(const std::string& hex) {
+std::unique_ptr<store::Cipher> CipherOfObject(const std::string& folder_key,
+                                              const OffloadObject& object) {
+  // Objects use only the half of a CipherKey that is for AES.
+  const std::string hex =
+      object.key.empty() ? folder_key : absl::BytesToHexString(object.key + object.key);
   store::CipherKey key;
   if (hex.size() != 2 * key.size()) return nullptr;
   for (size_t i = 0; i < key.size(); ++i) {
@@ -67,6 +71,12 @@ bool ObjectChunk::Find(uint64_t sequence, store::StoredMessage& message) const {
   return message.sequence == sequence;
 }
 
+void ObjectBuilder::UseOwnKey() {
+  object_.key.resize(sizeof(store::CipherKey) / 2);
+  CHECK(::RAND_priv_bytes(reinterpret_cast<unsigned char*>(object_.key.data()),
+                          static_cast<int>(object_.key.size())) == 1);
+}
+
 void ObjectBuilder::Add(const store::StoredMessage& message) {
   const size_t bytes = store::RecordBytes(message) + store::Cipher::kSealBytes;
   if (chunks_.empty() || chunks_.back().size() + bytes >= chunk_bytes_) {
@@ -84,7 +94,7 @@ void ObjectBuilder::Add(const store::StoredMessage& message) {
 }
 
 std::vector<std::string> ObjectBuilder::Seal(const std::string& key, bool compresses) {
-  const std::unique_ptr<store::Cipher> cipher = CipherOfObjects(key);
+  const std::unique_ptr<store::Cipher> cipher = CipherOfObject(key, object_);
   if (cipher == nullptr) return {};
   const auto seal = [&](std::string& part) {
     cipher->Seal(PartContext(object_, object_.bytes), part);
@@ -142,7 +152,7 @@ bool ParseChunk(uint64_t plain_bytes, ObjectChunk& chunk) {
 
 bool OpenIndex(const std::string& key, const OffloadObject& object, std::string_view sealed,
                ObjectIndex& index) {
-  const std::unique_ptr<store::Cipher> cipher = CipherOfObjects(key);
+  const std::unique_ptr<store::Cipher> cipher = CipherOfObject(key, object);
   std::string text;
   return cipher != nullptr &&
          cipher->Open(PartContext(object, object.bytes - object.index_bytes), sealed, text) &&
@@ -151,7 +161,7 @@ bool OpenIndex(const std::string& key, const OffloadObject& object, std::string_
 
 bool OpenChunk(const std::string& key, const OffloadObject& object, const ChunkPlace& place,
                std::string_view sealed, ObjectChunk& chunk) {
-  const std::unique_ptr<store::Cipher> cipher = CipherOfObjects(key);
+  const std::unique_ptr<store::Cipher> cipher = CipherOfObject(key, object);
   return cipher != nullptr &&
          cipher->Open(PartContext(object, place.offset), sealed, chunk.records) &&
          ParseChunk(place.plain_bytes, chunk);

@@ -36,6 +36,8 @@ class ObjectBuilder {
  public:
   ObjectBuilder(uint64_t id, size_t chunk_bytes) : object_{.id = id}, chunk_bytes_(chunk_bytes) {}
 
+  /// Seal() then uses a random key, which object() has, in place of the folder's.
+  void UseOwnKey();
   const OffloadObject& object() const { return object_; }
   /// In order.
   void Add(const store::StoredMessage& message);

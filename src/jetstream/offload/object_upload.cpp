@@ -68,6 +68,7 @@ void ObjectUpload::Pack() {
 void ObjectUpload::Send() {
   ++packed_;
   if (open_->object().messages == 0) return;
+  if (state().folder().has_object_keys) open_->UseOwnKey();
   const auto run = [builder = sent_.emplace_back(std::move(open_)), folder = state().folder(),
                     compresses = context_.stream->config().compression ==
                                  Compression::kS2](bucket::Bucket& bucket) {

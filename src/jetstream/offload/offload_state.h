@@ -18,6 +18,7 @@ struct OffloadObject {
   uint64_t bytes = 0;
   uint64_t index_bytes = 0;  // at its end
   bool has_erased = false;   // so it must be written anew
+  std::string key = {};      // 32 bytes, for AES-256; empty: it has that of its folder
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -28,6 +29,7 @@ struct OffloadObject {
     field("bytes", self.bytes);
     field("index_bytes", self.index_bytes);
     field("has_erased", self.has_erased);
+    field.Optional("key", self.key);
   }
 };
 
@@ -39,6 +41,9 @@ struct OffloadFolder {
   /// Those that this stream may have written; the last one is in force. See ListedFolder.
   std::vector<uint64_t> claims = {};
   uint64_t recall = 0;  // the id of the one under way
+  /// A leader whose store has changed its key sets this for good: whoever had the old key may know
+  /// `key`, so each new object gets its own. It needs store format 10.
+  bool has_object_keys = false;
 
   /// The name becomes part of a path.
   bool is_valid() const {
@@ -52,6 +57,7 @@ struct OffloadFolder {
     field("key", self.key);
     field("claims", self.claims);
     field("recall", self.recall);
+    field.Optional("object_keys", self.has_object_keys);
   }
 };
 

@@ -61,6 +61,7 @@ void OffloadSteps::List(const std::string& folder, const std::string& prefix,
 void OffloadSteps::Record(OffloadChange change, Then then) {
   change.time_ns = context_.now();
   then_ = std::move(then);
+  shard_.ExpectFolder(change.folder);
   if (!shard_.RaiseFormat()) return Fail(context_.disk->error());
   if (context_.replica != nullptr) {
     awaited_changes_ = state().changes() + 1;

@@ -1,5 +1,6 @@
 #include "jetstream/offload/shard_offload.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -46,9 +47,14 @@ ApiError ShardOffload::Admit(const StreamConfig& config, const StreamConfig* sto
 }
 
 bool ShardOffload::RaiseFormat() {
-  return has_format_ =
-             has_format_ || (engine_.disk != nullptr &&
-                             store::RaiseFormat(*engine_.disk, store::Format::kOffloaded));
+  const store::Format wanted = needed_format_;  // it may rise while the disk works
+  if (format_ < wanted && engine_.disk != nullptr && store::RaiseFormat(*engine_.disk, wanted))
+    format_ = std::max(format_, wanted);
+  return format_ >= wanted;
+}
+
+void ShardOffload::ExpectFolder(const OffloadFolder& folder) {
+  if (folder.has_object_keys) needed_format_ = store::Format::kDataKeys;
 }
 
 // That file is never written.
@@ -59,6 +65,7 @@ uint64_t ShardOffload::StoreIdentity() {
 }
 
 void ShardOffload::Apply(const OffloadChange& change, OffloadState& state) {
+  ExpectFolder(change.folder);
   state.Apply(change, StoreIdentity(), change.time_ns > started_ns_);
 }
 

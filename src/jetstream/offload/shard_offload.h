@@ -10,6 +10,7 @@
 #include "jetstream/api_error.h"
 #include "jetstream/offload/chunk_cache.h"
 #include "jetstream/offload/folder_remover.h"
+#include "store/store_format.h"
 
 namespace martlet::jetstream {
 
@@ -29,6 +30,8 @@ class ShardOffload {
   ApiError Admit(const StreamConfig& config, const StreamConfig* stored) const;
   /// Before a stub or an OffloadRecord is stored. False: the disk says why.
   bool RaiseFormat();
+  /// Later calls of RaiseFormat() cover what this folder needs. Apply() calls it.
+  void ExpectFolder(const OffloadFolder& folder);
   /// Another one in a store that was copied file by file. 0: the disk does not tell.
   uint64_t StoreIdentity();
   /// OffloadState::Apply() in this run of this store.
@@ -56,7 +59,8 @@ class ShardOffload {
   EngineContext& engine_;
   const int64_t started_ns_;
   uint64_t identity_ = 0;
-  bool has_format_ = false;
+  store::Format format_ = store::Format::kPlain;  // the store has at least this one
+  store::Format needed_format_ = store::Format::kOffloaded;
 };
 
 }  // namespace martlet::jetstream

@@ -27,6 +27,8 @@ enum class Tag : uint8_t {
   kQueueChange = 13,
   kOffload = 14,
   kStub = 15,
+  // As 14, for a folder with has_object_keys. 0.3.0 would skip the keys, and so lose the objects.
+  kKeyedOffload = 16,
 };
 
 struct OperationWriter {
@@ -114,7 +116,8 @@ void EntryWriter::AddDeletion(std::string_view consumer) {
 }
 
 void EntryWriter::AddOffload(const OffloadChange& change) {
-  WireWriter(bytes_).WriteAll(Tag::kOffload, change);
+  WireWriter(bytes_).WriteAll(change.folder.has_object_keys ? Tag::kKeyedOffload : Tag::kOffload,
+                              change);
 }
 
 void EntryWriter::AddStub(const store::StoredMessage& stub) {
@@ -148,7 +151,7 @@ bool EntryReader::Read(std::string_view entry) {
     } else if (tag == Tag::kConsumerDeletion) {
       if (!wire.ReadAll(name)) return false;
       OnDeletion(name);
-    } else if (tag == Tag::kOffload) {
+    } else if (tag == Tag::kOffload || tag == Tag::kKeyedOffload) {
       OffloadChange change;
       if (!wire.ReadAll(change) || !change.folder.is_valid()) return false;
       OnOffload(change);

@@ -41,6 +41,7 @@ struct ServerRecord {
   bool has_queues = false;       // order per key and dead letters; 0.1.0 lacks them
   uint64_t joined_revision = 0;  // when its store last became a member; 0.2.0 drops it
   bool has_offload = false;      // it has a bucket
+  bool has_object_keys = false;  // it reads objects with keys of their own; 0.3.0 does not
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -58,6 +59,7 @@ struct ServerRecord {
     field("has_queues", self.has_queues);
     field.Optional("joined", self.joined_revision);
     field.Optional("has_offload", self.has_offload);
+    field.Optional("has_object_keys", self.has_object_keys);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };

@@ -67,7 +67,7 @@ absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, b
     return {change.status().code(), "cannot open the store in " + options.store_dir +
                                         "/martlet: " + std::string(change.status().message())};
   }
-  if (*change == store::KeyChange::kRewrapped) {
+  if (*change == store::KeyChange::kRotated) {
     log.Write(base::LogLevel::kInfo, "JetStream has changed its key; prev_key can be removed");
   }
   return absl::OkStatus();

@@ -1,5 +1,6 @@
 """Three servers that share a directory as their bucket."""
 import contextlib
+import pathlib
 
 import pytest
 
@@ -86,3 +87,20 @@ def test_all_members_need_the_block(start):
     cluster = start("")
     cluster.app.add_stream("S")
     assert "it is missing on n3" in cluster.app.try_update("S", metadata=o.AFTER)["error"]["description"]
+
+
+def test_objects_get_keys_of_their_own_after_a_change_of_the_key(start):
+    cluster = start()
+    sent = o.offloaded_stream(cluster.app, replicas=3)
+    plain, encrypted, _ = cluster.members
+    encrypted.kill()
+    encrypted.configure(pathlib.Path(encrypted.config_path).read_text().replace("key: k", "key: new, prev_key: k"))
+    cluster.revive()
+    for leader in (encrypted, plain):
+        cluster.lead_on("S", leader)
+        sent |= cluster.app.fill("S", 30, o.BODY_BYTES)
+        o.wait_until_offloaded(cluster.app)
+    wait_for_stubs(cluster.peers("S"))
+    cluster.restart_all()
+    cluster.check_copies("S", sent)
+    assert {(one.store / "martlet/format").read_text() for one in cluster.members} == {"10\n"}

@@ -92,6 +92,7 @@ class Kind:
     queues: bool = False  # held and dying messages, from 0.2.0 on
     last_chunk_bytes: int = 0  # written just before the end; replicas keep a large one in a payload file
     offloads: bool = False  # from 0.3.0 on
+    earlier: str = ""  # in place of `jetstream`, until the last changes are written
 
 
 KINDS = {
@@ -111,6 +112,7 @@ KINDS = {
     "cluster-queues": Kind(endings=("killed",), replicas=3, queues=True),
     "cluster-parallel": Kind("parallel_writes: true", endings=("killed",), replicas=3),
     "offloaded": Kind('offload { url: "file://ROOT/bucket" }', offloads=True),
+    "rotated": Kind(KEY + ", prev_key: earlier", earlier="key: earlier"),
 }
 
 
@@ -307,8 +309,8 @@ def end(servers, ending="stopped"):
 def write_single(program, kind, ending, root, copy):
     """Leaves the store in `copy`, and returns what is expected of it."""
     @contextlib.contextmanager
-    def running(user, how="stopped"):
-        with Server([program], config=config_for(user, root, kind.jetstream)) as server:
+    def running(user, how="stopped", jetstream=""):
+        with Server([program], config=config_for(user, root, jetstream or kind.jetstream)) as server:
             with Writer(server.port, user) as client:
                 yield server, client
             end([server], how)
@@ -317,10 +319,10 @@ def write_single(program, kind, ending, root, copy):
     if kind.offloads:
         (root / "bucket").mkdir(parents=True)
     for user in ("global", "b"):
-        with running(user) as (_, client):
+        with running(user, jetstream=kind.earlier) as (_, client):
             write_small(client, user)
             contents[user] = client.contents()
-    with running("a") as (_, client):
+    with running("a", jetstream=kind.earlier) as (_, client):
         write_streams(client, kind)
         if kind.compression == "s2":
             wait_for(lambda: max(map(len, blocks_in(root).values())) < kind.chunk_bytes, "compressed blocks")

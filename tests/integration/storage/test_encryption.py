@@ -137,6 +137,31 @@ def test_another_key_and_cipher(server):
     expect_refusal(one, config(key="one"), "encrypted with another key")
 
 
+def test_an_old_key_with_its_file_opens_nothing_newer(server, tmp_path):
+    one = server(config=config(key="one"))
+    stored = fill(one)
+    one.kill()  # so that the journal has bytes of the old data key
+    root = pathlib.Path(one.dir, "martlet")
+    shutil.copytree(root / "keys", tmp_path / "leaked")
+    one.configure(config(key="two", prev_key="one"))
+    one.start()
+    assert contents(one) == stored
+    with StoreClient(one.port) as client:
+        client.put(STREAM + ".more", SECRET)
+        stored = client.contents()
+    one.kill()
+    one.start()
+    assert (contents(one), files(one)["format"]) == (stored, b"10\n")
+    one.end()
+    shutil.copytree(tmp_path / "leaked", root / "keys", dirs_exist_ok=True)
+    expect_refusal(one, config(key="one"), "older than the last change of its key")
+    for path in root.glob("key_count.*"):
+        path.unlink()
+    one.start()
+    with StoreClient(one.port) as client:
+        assert "error" in client.try_api("STREAM.INFO." + STREAM)
+
+
 @pytest.mark.parametrize("compression", ["none", "s2"])
 def test_a_key_converts_a_plain_store(server, compression):
     one = server(config=config())

@@ -216,7 +216,8 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
 
 
 @pytest.mark.parametrize(("kind", "ending", "number"), [
-    ("cluster-parallel", "killed", 8), ("offloaded", "stopped", 9), ("offloaded", "killed", 9)])
+    ("cluster-parallel", "killed", 8), ("offloaded", "stopped", 9), ("offloaded", "killed", 9),
+    ("rotated", "killed", 10)])
 def test_formats_that_no_release_has_saved_yet(server, server_command, tmp_path, monkeypatch, kind, ending, number):
     name, root = f"next-{kind}-{ending}", tmp_path / "opened"
     save_store.save(server_command[0], save_store.KINDS[kind], ending, tmp_path / f"{name}.tar.xz")

@@ -147,8 +147,8 @@ def test_certificates_that_are_gone_are_no_obstacle(running, tmp_path):
 
 def test_a_store_of_a_later_format_is_refused(running):
     one = running("-js", "-sd", "{dir}")
-    pathlib.Path(one.dir, "martlet/format").write_text("10\n")
-    assert 'has format "10", which this version cannot read' in refusal(one)
+    pathlib.Path(one.dir, "martlet/format").write_text("11\n")
+    assert 'has format "11", which this version cannot read' in refusal(one)
     check_serves(User(one).subscribe("own"))
 
 
