@@ -11,6 +11,7 @@
 #include "delivery/request_info.h"
 #include "json/writer.h"
 #include "leaf/domains.h"
+#include "proto/dead_letter_marks.h"
 #include "subject/domain.h"
 #include "subject/reserved.h"
 
@@ -43,6 +44,13 @@ bool MayReach(std::string_view remote, const Message& message, const Source& sou
 bool MayReturnTo(std::string_view reply) {
   return reply.starts_with("$JS.") ? !subject::IsStreamApi(reply)
                                    : subject::MaySend(subject::Purpose::kResponse, reply);
+}
+
+// A response keeps the headers that its sender has chosen. With a reply subject of the import, a
+// stream would take them for what the import says.
+bool ClaimsDeadLetter(const Message& response) {
+  const std::string_view headers = response.payload.substr(0, response.header_bytes);
+  return MayHaveRequestInfo(headers) && headers.find(proto::kDeadLetterReplyPrefix) != headers.npos;
 }
 
 std::string_view SizeText(std::array<char, 20>& text, size_t number) {
@@ -216,8 +224,10 @@ std::string_view ServiceImports::InfoFor(const accounts::Link& link, const Messa
       first_info_ = server_info_.append("}");
     }
   }
-  // JetStream needs the reply that the client has chosen for pulls and fast batches.
-  const bool names_reply = is_pull || first_reply_.ends_with(".$FI");
+  // JetStream needs the reply that the client has chosen for pulls and fast batches, and knows a
+  // dead letter by its reply.
+  const bool names_reply = is_pull || first_reply_.ends_with(".$FI") ||
+                           first_reply_.starts_with(proto::kDeadLetterReplyPrefix);
   if (is_first && !names_reply) return first_info_;
   frame.info = first_info_.substr(0, first_info_.size() - 1);
   if (!is_first)
@@ -259,6 +269,7 @@ bool ServiceImports::ReturnOne(const Message& response, const Source& source) {
   } else {
     entry->deadline_ns = core_.now_ns + static_cast<uint64_t>(link.terms().threshold.count());
   }
+  if (!back.reply.empty() && ClaimsDeadLetter(response)) back.reply = {};
   // A response can ask for an answer too, such as a chunk of a snapshot.
   if (may_send && !back.reply.empty() && !back.reply.starts_with("$JS.ACK.")) {
     replies_.Add({.link = link,

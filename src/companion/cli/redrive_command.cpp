@@ -96,6 +96,9 @@ void AddRedriveCommand(CLI::App& stream, Program& program, const std::string& do
   command.add_flag(
       "--any-origin", options.takes_any_origin,
       "Also send to a stream that was restored or created again since the message died");
+  command.add_flag("--unverified", options.takes_unverified,
+                   "Also send copies that a client may have forged, such as those that an earlier "
+                   "release has stored");
   command.add_flag("--via-source", options.uses_sources,
                    "Send what came through a mirror or source to the stream that first stored it");
   AddDuration(command, "--wait", flags->wait, "How long to wait for a server or a leader (30s)");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "proto/dead_letter_marks.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
 
@@ -47,6 +48,9 @@ bool SplitHeaders(std::string_view block, DeadLetter& letter) {
     if (name == "Martlet-Stream-Created") letter.stream_created = value;
     if (name == "Martlet-Consumer") letter.consumer = value;
     if (name == "Martlet-Reason") letter.reason = value;
+    // A stream removes only this very spelling from what is published.
+    if (line.starts_with("Nats-Request-Info:"))
+      letter.is_verified = value == proto::kDeadLetterInfo;
     if (StartsNoCase(name, "nats-") || StartsNoCase(name, "martlet-")) continue;
     letter.headers.append(line).append("\r\n");
   }

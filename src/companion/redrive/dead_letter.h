@@ -26,6 +26,7 @@ struct DeadLetter {
   std::string subject;
   std::string headers;              // a block with the application's headers and a new id
   std::string stream_created = {};  // tells the origin from its namesakes; empty: any will do
+  bool is_verified = false;         // the stream that holds it has seen that a server wrote it
 };
 
 /// Whether `name` can be that of a stream, and so be one token of a request's subject.

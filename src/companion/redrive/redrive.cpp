@@ -133,6 +133,10 @@ absl::Status Run::Handle(std::vector<Copy> copies) {
   for (const Copy& copy : copies) {
     absl::StatusOr<DeadLetter>& letter =
         letters.emplace_back(ReadDeadLetter(options_.stream, copy));
+    if (letter.ok() && !letter->is_verified && !options_.takes_unverified) {
+      letter = absl::PermissionDeniedError(
+          "no server is known to have written it; --unverified sends it anyway");
+    }
     if (letter.ok() && options_.takes_any_origin) letter->stream_created.clear();
   }
   Examine(letters);

@@ -20,6 +20,7 @@ struct Options {
   size_t batch = 256;         // messages that are published before their acks are awaited
   bool is_dry_run = false;
   bool takes_any_origin = false;  // also a stream with that name and another time of creation
+  bool takes_unverified = false;  // also a copy that any publisher may have written
   bool uses_sources = false;  // publishes to the stream that the origin has copied a message from
   /// Gets the lines of the result. They contain untrusted text.
   std::function<void(const std::string& line)> print;

@@ -10,6 +10,7 @@
 #include "jetstream/offload/stream_offload.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/stream/stream.h"
+#include "proto/dead_letter_marks.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -29,7 +30,7 @@ DeadLetters::DeadLetters(ConsumerContext& consumer, ConsumerAcks& acks, const in
       acks_(acks),
       epoch_ns_(epoch_ns),
       on_too_large_(std::move(on_too_large)),
-      inbox_("$JSC.R." + context_.NewId() + "."),
+      inbox_(std::string(proto::kDeadLetterReplyPrefix) + context_.NewId() + "."),
       inlet_(context_.engine, consumer.stream().account_id(), inbox_ + "*",
              {.handler = Handler::Bind<&DeadLetters::OnAnswer>(this),
               .context = &context_,

@@ -12,7 +12,9 @@
 #include "jetstream/stream/stream.h"
 #include "json/reader.h"
 #include "json/writer.h"
+#include "proto/dead_letter_marks.h"
 #include "proto/trace_headers.h"
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -36,6 +38,20 @@ std::string ImportedBatchReply(std::string_view headers) {
     if (name == "reply" && value.text.ends_with(kFastBatchSuffix)) reply = value.text;
   });
   return reply;
+}
+
+// Clients can choose neither such a reply subject nor what an import says about the one that it has
+// replaced.
+bool IsDeadLetterOfServer(const Incoming& message) {
+  const std::string_view reply = subject::WithoutGatewayPrefix(message.reply);
+  if (!reply.starts_with("_R_.")) return reply.starts_with(proto::kDeadLetterReplyPrefix);
+  const std::string_view info = HeaderOf(message.headers, kRequestInfoHeader);
+  if (info.find(proto::kDeadLetterReplyPrefix) == info.npos) return false;
+  bool is_letter = false;
+  const auto read = [&](std::string_view name, const json::Value& value) {
+    if (name == "reply") is_letter = value.text.starts_with(proto::kDeadLetterReplyPrefix);
+  };
+  return json::ReadObject(info, read).ok() && is_letter;
 }
 
 // The tracer has disabled the destination, without which the other header does not count.
@@ -108,6 +124,8 @@ void StreamIntake::OnPublish(const Incoming& message) {
   if (mqtt_order_ != nullptr && !IsInOrder(message, more))
     return Refuse(message.reply, {10077, std::string(mqtt::kWriteOutOfOrder), 429});
   std::string headers = StoredHeaders(message.headers);
+  if (!headers.empty() && IsDeadLetterOfServer(message)) [[unlikely]]
+    AddHeader(headers, kRequestInfoHeader, proto::kDeadLetterInfo);
   uint64_t sequence = 0;
   bool duplicate = false;
   const ApiError error = writer_.Store(headers, writer_.StoredSubject(message.subject),

@@ -1,4 +1,4 @@
-"""`martlet stream redrive`. The copies are published by the test, as anybody with access to `$DLQ.>` could."""
+"""`martlet stream redrive`. Most copies are published by the test, as anybody with access to `$DLQ.>` could."""
 import base64
 import contextlib
 import signal
@@ -18,9 +18,9 @@ USERS = """{user: keeper, password: keeper, permissions: {publish: {deny: '$JS.A
            {user: clerk, password: clerk, permissions: {publish: {deny: 'S.secret.*'}}}"""
 
 
-def command(martlet, servers, *words, user="app"):
+def command(martlet, servers, *words, user="app", flags=("--unverified",)):
     urls = ",".join(f"127.0.0.1:{one.port}" for one in servers)
-    return [*martlet, "stream", "redrive", "-s", urls, "--user", user, "--password", user, *words]
+    return [*martlet, "stream", "redrive", "-s", urls, "--user", user, "--password", user, *flags, *words]
 
 
 def copy_of(subject, stream="S", **headers):
@@ -79,8 +79,8 @@ def app(single):
 @pytest.fixture
 def redrive(martlet, single):
     """Returns the exit status, the lines of the output, and standard error."""
-    def run(*words, user="app"):
-        done = subprocess.run(command(martlet, [single], *words, user=user), capture_output=True, text=True,
+    def run(*words, **how):
+        done = subprocess.run(command(martlet, [single], *words, **how), capture_output=True, text=True,
                               timeout=4 * PATIENCE_SECONDS, check=False)
         return done.returncode, done.stdout.splitlines(), done.stderr
     return run
@@ -215,6 +215,57 @@ def test_a_repeated_run_makes_no_duplicate(app, redrive):
     assert (count(app, "S"), count(app, "DEAD")) == (1, 0)
 
 
+FORGED_INFOS = ['{"dead_letter":true}', '{"acc":"APP","reply":"$JS.DLQ.x.1"}']
+
+
+def test_only_a_copy_that_a_server_wrote_is_trusted(app, redrive):
+    app.api("STREAM.DELETE.S")
+    app.add_stream("S", 1, retention="workqueue")
+    terminate(app, "real")
+    for name in ("Nats-Request-Info", "nats-request-info", " Nats-Request-Info", "Nats-Request-Info "):
+        for info in FORGED_INFOS:
+            bury(app, "S.a", "forged", **{name: info})
+    status, lines, _ = redrive("DEAD", flags=())
+    assert (status, lines[-1]) == (2, "1 sent, 1 deleted, 8 skipped") and "--unverified" in lines[1]
+    assert app.messages("S") == {2: b"real"}
+    assert (redrive("DEAD")[0], count(app, "S")) == (0, 9)
+
+
+def test_an_import_vouches_for_no_client(martlet, server):
+    one = server(config="""jetstream { store_dir: "{dir}/js" }
+        accounts {
+          APP { jetstream: enabled, users: [{user: app, password: app}], exports: [{service: '$DLQ.>'}]
+                imports: [{service: {account: OTHER, subject: help}}] }
+          OTHER { users: [{user: other, password: other}], exports: [{service: help}]
+                  imports: [{service: {account: APP, subject: '$DLQ.>'}}] } }""")
+    app, other = RoamingClient([one]), RoamingClient([one], user="other")
+    app.add_stream("S", 1)
+    app.add_stream("DEAD", 1, subjects=["$DLQ.>"])
+    requests = other.subscribe("help")
+    other.flush()
+    for info in FORGED_INFOS:
+        subject, headers = copy_of("S.a", **{"Nats-Request-Info": info})
+        other.put(subject, "as a request", headers)
+        app.publish("help", reply=subject)
+        other.publish(other.next(requests).reply, "as a response", headers, reply="inbox")
+    wait_for(lambda: count(app, "DEAD") == 4, "all forged copies")
+    assert subprocess.call(command(martlet, [one], "DEAD", flags=()), timeout=PATIENCE_SECONDS) == 2
+    assert count(app, "S") == 0
+
+
+def test_a_copy_from_another_member_is_trusted_on_each_replica(martlet, server_command):
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(server_command, [{}] * 3)
+        stack.callback(cluster.stop)
+        cluster.app.add_stream("S", retention="workqueue")
+        cluster.app.add_stream("DEAD", subjects=["$DLQ.>"])
+        cluster.lead_on("DEAD", cluster.followers("S")[0])
+        terminate(cluster.app, "one")
+        cluster.step_down("DEAD")
+        assert subprocess.call(command(martlet, cluster.members, "DEAD", flags=()), timeout=4 * PATIENCE_SECONDS) == 0
+        assert cluster.app.messages("S") == {2: b"one"}
+
+
 def test_a_stream_that_was_created_again_needs_consent(app, redrive):
     app.api("STREAM.DELETE.S")
     app.add_stream("S", 1, retention="workqueue")
@@ -239,7 +290,7 @@ def test_copies_in_another_account_go_to_their_origin_and_not_to_its_namesake(ma
     terminate(app, "one")
     assert subprocess.call(command(martlet, [one], "DEAD", user="other"), timeout=PATIENCE_SECONDS) == 2
     source = f"other:other@127.0.0.1:{one.port}"
-    assert subprocess.call(command(martlet, [one], "DEAD", "--from", source), timeout=PATIENCE_SECONDS) == 0
+    assert subprocess.call(command(martlet, [one], "DEAD", "--from", source, flags=()), timeout=PATIENCE_SECONDS) == 0
     assert (app.messages("S"), count(other, "S"), count(other, "DEAD")) == ({2: b"one"}, 0, 0)
 
 
@@ -259,7 +310,7 @@ def test_a_namesake_in_another_cluster_deletes_no_copy_that_the_origin_has_refus
         away.add_stream("S", "S.>", storage="memory")
         for _ in range(5):
             done = subprocess.run([*martlet, "stream", "redrive", "-s", f"nats://a:p@127.0.0.1:{east.port}", "DEAD",
-                                   "--js-domain", "west"], capture_output=True, text=True, check=False,
+                                   "--unverified", "--js-domain", "west"], capture_output=True, text=True, check=False,
                                   timeout=4 * PATIENCE_SECONDS)
             assert (done.returncode, home.count("DEAD")) == (2, 1), done.stdout + done.stderr
 

@@ -114,7 +114,8 @@ class Redriving : public testing::Test, public Api {
         R"({"message":{"subject":"$DLQ.S.c.a","time":"T","seq":)", found->first, R"(,"data":")",
         absl::Base64Escape(std::to_string(found->first)), R"(","hdrs":")",
         absl::Base64Escape("NATS/1.0\r\nNats-Stream: S\r\nNats-Subject: a\r\n"
-                           "Martlet-Consumer: c\r\nMartlet-Reason: term\r\n\r\n"),
+                           "Martlet-Consumer: c\r\nMartlet-Reason: term\r\n"
+                           "Nats-Request-Info: {\"dead_letter\":true}\r\n\r\n"),
         R"("}})"));
   }
 };

@@ -134,7 +134,7 @@ std::string ClusterWorld::Server::Complaint() {
 bool ClusterWorld::Server::Publish(const Outgoing& message) {
   if (world_.on_publish && !is_dying_) world_.on_publish(message);
   // A dead letter goes to a stream, and the ack to a consumer.
-  if (message.purpose == Purpose::kRepublish || message.subject.starts_with("$JSC.R.")) {
+  if (message.purpose == Purpose::kRepublish || message.subject.starts_with("$JS.DLQ.")) {
     return !is_dying_ && world_.Publish(index_, {message.account, message.subject, message.reply,
                                                  message.headers, message.body});
   }

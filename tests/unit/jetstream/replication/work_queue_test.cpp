@@ -176,7 +176,7 @@ class QueueModel {
 
   // All that the servers send, whether or not it arrives.
   void Watch(const Outgoing& sent) {
-    if (sent.subject.starts_with("$JSC.R.") && sent.body.find(R"("error")") == sent.body.npos) {
+    if (sent.subject.starts_with("$JS.DLQ.") && sent.body.find(R"("error")") == sent.body.npos) {
       const std::string sequence(sent.subject.substr(sent.subject.rfind('.') + 1));
       messages_.at(std::stoull(sequence)).is_copied = true;
     }
