@@ -7,6 +7,7 @@
 #include "jetstream/consumer/queue_admission.h"
 #include "jetstream/consumer/queue_settings.h"
 #include "jetstream/offload/shard_offload.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/lost_streams.h"
 #include "jetstream/supercluster/requests.h"
@@ -172,6 +173,7 @@ ApiError Account::Create(Context& context, StreamConfig config, bool pedantic, S
   stream = Find(config.name);
   if (stream != nullptr) {
     KeepMigrationState(stream->config(), config);
+    KeepPinnedSettings(stream->config().metadata, config.metadata);
     if (stream->config() == config) return {};
     return NameInUse();
   }

@@ -6,6 +6,7 @@
 #include "base/go_text.h"
 #include "jetstream/advisory.h"
 #include "jetstream/api/stream_info.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/former_followers.h"
@@ -159,6 +160,7 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
     if (IsStreamLost(cluster, *present))
       return Redeclare(request, *present, std::move(config), answer);
     KeepMigrationState(present->config, config);
+    KeepPinnedSettings(present->config.metadata, config.metadata);
     if (present->config != config) return answer.Fail(NameInUse());
     return LeaveToLeader(request, *present, answer);
   }

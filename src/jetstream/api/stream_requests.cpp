@@ -83,6 +83,7 @@ std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& con
     return InvalidJson(wrong);
   }
   config.move.reset();
+  EraseEndedSettings(config.metadata);
   if (config.name != request.names[0] && !(is_update && !IsAssetName(config.name))) {
     return ApiError{10056, "stream name in subject does not match request"};
   }
@@ -242,10 +243,13 @@ bool TryGet(Context& context, const GetRequest& wanted, uint64_t since_ms, ApiAn
 }
 
 // A consumer's key, such as `martlet.order_by`, would do nothing here.
-ApiError CheckStreamMetadata(const ApiRequest& request, const StreamConfig& config) {
+ApiError CheckStreamMetadata(const ApiRequest& request, StreamConfig config) {
   const auto stored = request.account.listing().Find(config.name).config;
-  std::string wrong = CheckOwnKeys(config.metadata, {kOffloadAfterKey, kOffloadRecallKey},
-                                   stored != nullptr ? &stored->metadata : nullptr);
+  // A pinned setting must suit the rest of the new configuration.
+  if (stored != nullptr) KeepPinnedSettings(stored->metadata, config.metadata);
+  std::string wrong =
+      CheckOwnKeys(config.metadata, {kOffloadAfterKey, kOffloadRecallKey, kPinnedKey},
+                   stored != nullptr ? &stored->metadata : nullptr);
   return wrong.empty() ? request.context.engine.offload->Admit(config, stored.get())
                        : InvalidStream(std::move(wrong));
 }

@@ -56,8 +56,11 @@ bool IsFollowerBecomingRemote(const ConsumerConfig& before, const ConsumerConfig
 ApiError ReadFeatures(const Consumer* known, ConsumerConfig& config, QueueSettings& features) {
   config.metadata.erase(kActiveKey);
   config.metadata.erase(kActiveKeyForJava);
-  std::string wrong = CheckOwnKeys(config.metadata, {kOrderByKey, kOrderWindowKey, kDeadLetterKey},
-                                   known != nullptr ? &known->config().metadata : nullptr);
+  EraseEndedSettings(config.metadata);
+  if (known != nullptr) KeepPinnedSettings(known->config().metadata, config.metadata);
+  std::string wrong =
+      CheckOwnKeys(config.metadata, {kOrderByKey, kOrderWindowKey, kDeadLetterKey, kPinnedKey},
+                   known != nullptr ? &known->config().metadata : nullptr);
   if (wrong.empty()) wrong = ReadQueueSettings(config, features);
   return wrong.empty() ? ApiError() : ApiError{10012, std::move(wrong)};
 }

@@ -6,6 +6,7 @@
 
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
+#include "jetstream/overview/ended_settings.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -13,7 +14,13 @@ namespace {
 constexpr std::string_view kOtherStuckKind = "stuck_consumers";
 
 void AddStuckOfStream(const Account& account, const Stream& stream, StuckConsumers& found) {
+  const auto add_ended = [&](std::string_view consumer, const Metadata& metadata) {
+    if (auto ended = DiagnoseEndedSettings(account.name(), stream.name(), consumer, metadata))
+      found.Add(*std::move(ended), 0);
+  };
+  add_ended({}, stream.config().metadata);
   for (const auto& [name, consumer] : stream.consumers()) {
+    add_ended(name, consumer->config().metadata);
     if (!consumer->has_used_features()) continue;
     ConsumerRow row;
     consumer->FillRow(row);
@@ -46,7 +53,7 @@ StuckConsumers FindStuckOnShard(EngineContext& engine) {
 
 StuckConsumers StuckConsumers::Find(EngineContext& engine) {
   StuckConsumers all;
-  if (engine.directory.totals().consumers == 0) return all;
+  if (engine.directory.totals().streams == 0) return all;
   for (std::optional<StuckConsumers>& of_shard : Gather(engine, &FindStuckOnShard, kSurveyStrand)) {
     if (of_shard) all.Add(*std::move(of_shard));
   }
@@ -54,10 +61,12 @@ StuckConsumers StuckConsumers::Find(EngineContext& engine) {
 }
 
 void StuckConsumers::Add(const ConsumerView& consumer) {
-  for (metrics::Diagnosis& one : DiagnoseStuck(consumer)) {
-    std::string kind(one.kind);
-    Insert({std::move(kind), std::move(one), consumer.row.lag()});
-  }
+  for (metrics::Diagnosis& one : DiagnoseStuck(consumer)) Add(std::move(one), consumer.row.lag());
+}
+
+void StuckConsumers::Add(metrics::Diagnosis diagnosis, uint64_t lag) {
+  std::string kind(diagnosis.kind);
+  Insert({std::move(kind), std::move(diagnosis), lag});
 }
 
 void StuckConsumers::Add(StuckConsumers other) {
@@ -80,7 +89,8 @@ void StuckConsumers::AppendTo(std::vector<metrics::Diagnosis>& out) const {
   for (const Named& one : named_) {
     // A later release may know more kinds.
     const auto* const known = std::ranges::find(kStuckKinds, one.kind);
-    out.emplace_back(one.diagnosis).kind = known != kStuckKinds.end() ? *known : kOtherStuckKind;
+    const std::string_view other = one.kind == kSettingEnded ? kSettingEnded : kOtherStuckKind;
+    out.emplace_back(one.diagnosis).kind = known != kStuckKinds.end() ? *known : other;
   }
   if (unnamed_ == 0) return;
   out.push_back({kOtherStuckKind, metrics::Diagnosis::Severity::kWarning,

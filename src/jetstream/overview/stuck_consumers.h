@@ -1,4 +1,5 @@
-// Finds the stuck consumers of a server, and adds up those of a cluster.
+// Finds the stuck consumers of a server and the settings that updates have ended, and adds up those
+// of a cluster.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +25,7 @@ class StuckConsumers {
   static StuckConsumers Find(EngineContext& engine);
 
   void Add(const ConsumerView& consumer);
+  void Add(metrics::Diagnosis diagnosis, uint64_t lag);
   void Add(StuckConsumers other);
   void AppendTo(std::vector<metrics::Diagnosis>& out) const;
 

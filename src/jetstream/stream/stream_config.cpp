@@ -7,6 +7,7 @@
 #include <martlet/version.h>
 
 #include "base/go_text.h"
+#include "jetstream/own_metadata.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/sources/source_rules.h"
 #include "subject/subject.h"
@@ -322,6 +323,7 @@ void KeepMigrationState(const StreamConfig& present, StreamConfig& wanted) {
 
 ApiError CheckUpdate(const StreamConfig& before, StreamConfig& after) {
   KeepMigrationState(before, after);
+  KeepPinnedSettings(before.metadata, after.metadata);
   const auto refused = [](const std::string& what) {
     return InvalidStream("stream configuration update can not " + what);
   };
@@ -363,6 +365,7 @@ void StampMetadata(int level, std::map<std::string, std::string>& metadata) {
 }
 
 std::map<std::string, std::string> ShownMetadata(std::map<std::string, std::string> metadata) {
+  EraseEndedSettings(metadata);
   metadata["_nats.ver"] = kReferenceVersion;
   metadata["_nats.level"] = std::to_string(kApiLevel);
   return metadata;

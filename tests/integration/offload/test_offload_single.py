@@ -205,3 +205,24 @@ def test_doctor_tries_the_bucket(martlet, bucket, tmp_path):
     bucket.rmdir()
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "mount or create it" in done.stdout
+
+
+def test_a_pin_keeps_the_uploads_and_a_diagnosis_reports_their_end(start, martlet):
+    own, app = start()
+
+    def ended():
+        return [one["text"] for one in own.json("/diagz")["diagnoses"] if one["kind"] == "setting_ended"]
+
+    o.offloaded_stream(app)
+    app.api("STREAM.UPDATE.S", name="S", subjects=["S.>"])
+    o.restart(own)
+    assert "martlet.offload_after=1s" in ended()[0]
+    app.api("STREAM.UPDATE.S", name="S", subjects=["S.>"], metadata={**o.AFTER, "martlet.pinned": "true"})
+    for operation in ("STREAM.UPDATE.S", "STREAM.CREATE.S"):
+        assert app.api(operation, name="S", subjects=["S.>"])["config"]["metadata"]["martlet.offload_after"] == "1s"
+    assert error_code(app.try_api("STREAM.UPDATE.S", name="S", subjects=["S.>"], max_msgs_per_subject=1)) == 10052
+    app.fill("S", 30, o.BODY_BYTES)
+    o.wait_until_offloaded(app)
+    o.recall(martlet, own)
+    assert [key for key in app.info("S")["config"]["metadata"] if "martlet" in key] == ["martlet.pinned"]
+    assert not ended()

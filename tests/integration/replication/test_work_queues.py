@@ -221,3 +221,44 @@ def test_a_worker_can_write_only_to_the_dead_letters_of_its_consumer(new_cluster
     assert app.messages("DEAD") == {1: b"stays", 2: b"x"}
     assert app.api("STREAM.MSG.GET.DEAD", seq=2)["message"]["subject"] == "$DLQ.S.c.S.a"
     assert other.count("DEAD") == 0
+
+
+def ended_settings(member):
+    return [one["text"] for one in member.json("/diagz")["diagnoses"] if one["kind"] == "setting_ended"]
+
+
+def declare(app, metadata):
+    """Returns the keys of ours that the consumer then has."""
+    app.add_consumer("S", "c", metadata=metadata)
+    return {key: value for key, value in app.consumer("S", "c")["config"]["metadata"].items() if "martlet" in key}
+
+
+def test_pinned_settings_outlast_updates_until_the_pin_is_turned_off(three):
+    app = three.app
+    app.add_stream("S")
+    pinned = {**FEATURES, "martlet.pinned": "true", "martlet.active": "order_by,dead_letter"}
+    declare(app, FEATURES)
+    assert declare(app, {"martlet.pinned": "true"}) == pinned
+    three.step_down("S")
+    assert declare(app, {"team": "a"}) == pinned
+    assert declare(app, {"martlet.dead_letter": "term"}) == {**pinned, "martlet.dead_letter": "term"}
+    wrong = app.try_api("CONSUMER.CREATE.S.c", stream_name="S",
+                        config={"durable_name": "c", "ack_policy": "explicit", "metadata": {"martlet.pinned": "no"}})
+    assert "expected true or false" in wrong["error"]["description"]
+    assert declare(app, {"martlet.pinned": "false"}) == {"martlet.pinned": "false"}
+    assert declare(app, {}) == {}
+    assert not ended_settings(three.leader("S"))
+
+
+@pytest.mark.parametrize("remedy", [FEATURES, {"martlet.pinned": "false"}])
+def test_a_diagnosis_reports_the_settings_that_an_update_has_ended(three, remedy):
+    three.app.add_stream("S")
+    declare(three.app, FEATURES)
+    assert declare(three.app, {}) == {}
+    three.restart_all()
+    declare(three.app, {"team": "a"})
+    for member in three.members:
+        text, = wait_for(lambda member=member: ended_settings(member), "the diagnosis")
+        assert "Consumer c of stream S" in text and "martlet.order_by=subject" in text
+    declare(three.app, remedy)
+    assert not ended_settings(three.leader("S"))
