@@ -64,7 +64,7 @@ TEST_F(DeadLetterQueue, AnExhaustedMessageMovesAlsoWhileNobodyPulls) {
               AllOf(testing::StartsWith("$DLQ.S.c.s.a NATS/1.0\r\nMine: 1\r\nNats-Stream: S\r\n"),
                     HasSubstr("Martlet-Deliveries: 2\r\nMartlet-Reason: max_deliver\r\n"
                               "Martlet-Msg-Id: old\r\n"),
-                    testing::EndsWith(".1\r\n\r\n1")));
+                    testing::EndsWith(".1\r\nNats-Request-Info: {\"dead_letter\":true}\r\n\r\n1")));
   EXPECT_EQ(Stored(), 0U);
   EXPECT_EQ(Advisories("MAX_DELIVERIES"), 1U);
   EXPECT_EQ(Row().stored, 1U);
