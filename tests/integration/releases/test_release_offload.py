@@ -1,4 +1,4 @@
-"""The earlier release refuses a store with offloaded messages, and opens it after a recall."""
+"""The earlier release reads offloaded messages. If it lacks the feature, it opens the store only after a recall."""
 import pytest
 
 import offloaded as o
@@ -16,8 +16,12 @@ def test_back_after_a_recall(server, builds, martlet, tmp_path):
 
     app = o.SingleClient(one)
     sent = o.offloaded_stream(app, 500)
-    with pytest.raises(RuntimeError, match='has format "9"'):
-        change_to(builds.other, o.config_with(""))
+    if builds.both_have("offloading"):
+        change_to(builds.other, config)
+        assert app.messages("S") == sent
+    else:
+        with pytest.raises(RuntimeError, match='has format "9"'):
+            change_to(builds.other, o.config_with(""))
     change_to(builds.current, config)
     o.recall(martlet, one)
     change_to(builds.other, o.config_with(""))

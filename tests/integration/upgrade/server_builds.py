@@ -16,6 +16,7 @@ FEATURE_TEXTS = {
     "TLS across upgrades": b"upgrade_keeps_tls",
     "upgrades by request": b"reserved for another upgrade of the cluster",
     "work queues": b"martlet.order_by",
+    "offloading": b"martlet.offload_recall",
 }
 
 
