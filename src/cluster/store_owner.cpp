@@ -301,12 +301,11 @@ std::string OwnerCheck::Reason() const {
 
 std::string OwnerCheck::Explain() const {
   const std::string text = "This store is not served, because " + Reason() + ". ";
-  const bool is_refused = phase() == StorePhase::kRefused;
-  if (missing_stores_ > 0 || is_alone_ || (moved_ && !is_refused)) {
+  if (missing_stores_ > 0 || is_alone_) {
     return text + "Start all servers. If one is gone for good, run '" + confirm_command_ +
            " --without-missing' and restart this server: acknowledged messages may then be lost";
   }
-  if (!is_refused) {
+  if (phase() != StorePhase::kRefused && !moved_) {
     return text +
            "Stop that server, or start this one with a name of its own and an empty store_dir";
   }

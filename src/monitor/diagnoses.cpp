@@ -132,6 +132,23 @@ metrics::Diagnosis DiagnosePeer(const proto::MemberView& member) {
           "If that server was stopped on purpose, nothing. Else start it, or check the network."};
 }
 
+void DiagnoseStreamHost(const ClusterSnapshot& cluster, const Options& options, Diagnoses& out) {
+  if (!cluster.streams_conflict.empty()) {
+    out.push_back({"stream_conflict", Severity::kError, cluster.streams_conflict + ".",
+                   "The log of this server says which servers disagree and what to change."});
+  }
+  if (!cluster.streams_waiting.empty()) {
+    out.push_back({"streams_waiting", Severity::kError, cluster.streams_waiting + ".",
+                   "Start the missing servers with their own stores, which loses nothing."});
+  }
+  if (options.jetstream.enabled && options.server_name.empty() && !cluster.streams_replicated) {
+    out.push_back({"server_name", Severity::kWarning,
+                   "This server has no server_name, so the cluster does not replicate: one server "
+                   "holds all streams.",
+                   "Give each server a server_name of its own, and restart them one at a time."});
+  }
+}
+
 }  // namespace
 
 void DiagnoseReaders(const Summary& summary, int64_t now_ns, Diagnoses& out) {
@@ -206,10 +223,7 @@ void DiagnoseServer(const ServerSnapshot& server, Diagnoses& out) {
          "Enlarge or repair the disk, and streams go on by themselves. Remove no file in "
          "store_dir: that loses messages."});
   }
-  if (server.cluster && !server.cluster->streams_conflict.empty()) {
-    out.push_back({"stream_conflict", Severity::kError, server.cluster->streams_conflict + ".",
-                   "The log of this server says which servers disagree and what to change."});
-  }
+  if (server.cluster) DiagnoseStreamHost(*server.cluster, server.options, out);
 }
 
 }  // namespace martlet::monitor

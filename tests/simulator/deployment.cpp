@@ -46,14 +46,17 @@ void AddJetStream(const std::vector<Node*>& members, const char* settings, Chanc
   const int shards = chance.Pick({1, 1, 2});
   const char* const key = chance.OneIn(6) ? ", key: \"not a secret\"" : "";
   const bool is_parallel = members.size() > 1 && chance.OneIn(2);
+  // From a copy, so that recorded seeds keep the rest of their plans.
+  const bool confirms_stores = members.size() > 1 && Chance(chance).Fork().OneIn(3);
   for (Node* const node : members) {
     node->host.disk.sync_time = sync_time;
     node->config += absl::Substitute(
-        "jetstream {store_dir: \"/store\", $4, shards: $0$1, parallel_writes: $5, "
+        "jetstream {store_dir: \"/store\", $4, shards: $0$1, parallel_writes: $5, confirm_stores: "
+        "$6, "
         "offload {url: \"file:///bucket\", cache: 4MB}}\n"
         "mqtt {listen: \"$2:$3\"}\n",
         is_mixed ? chance.Between(1, 3) : shards, key, node->host.Address(), kMqttPort, settings,
-        is_parallel);
+        is_parallel, confirms_stores);
   }
 }
 

@@ -215,7 +215,8 @@ std::string CureFor(Cluster& cluster, const Assignment& stream) {
   const bool lacks_only_copy = stream.Servers().size() == 1 && stream.peers.front().started &&
                                !stream.in_memory() &&
                                cluster.replicas().Find(stream.key) == nullptr;
-  if (lacks_only_copy || NeedsRescue(cluster, stream))
+  if (lacks_only_copy || NeedsRescue(cluster, stream) ||
+      (stream.is_stranded() && !cluster.servers().RescuesUnasked(stream)))
     return "; bring its stores back, or send " + request +
            " to go on with what is left and lose the rest";
   return stream.is_stranded() ? "" : CureForMissing(MissingVoters(cluster, stream.voters), request);
@@ -257,6 +258,7 @@ std::string MetaError(Cluster& cluster) {
   const ShardStatus all = cluster.status().ServerStatus();
   if (!all.disk_failure.empty()) return "JetStream cannot write to its disk: " + all.disk_failure;
   if (all.disk_hangs) return "JetStream waits for its disk";
+  if (std::string why = cluster.status().WhyKeptOut(); !why.empty()) return why;
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   if (own != nullptr && own->run == cluster.run() && cluster.rejoin().is_outside())
     return "JetStream has removed this server from its cluster; restart it to join again";

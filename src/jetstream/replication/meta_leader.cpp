@@ -153,6 +153,8 @@ void MetaLeader::FollowServers(Draft& draft) {
       for (const auto& [other_id, other] : state.servers()) {
         if (other.name != server.name || other.evacuates || !cluster_.servers().IsOnline(other_id))
           continue;
+        const note::Status* const status = cluster_.servers().StatusOf(other_id);
+        if (status == nullptr || !cluster_.servers().WhyUnconfirmed(*status).empty()) continue;
         return Replace(id, other_id, draft);
       }
     }
@@ -176,6 +178,7 @@ void MetaLeader::Enter(const note::Status& status, Draft& draft) {
   const ServerRecord* const before = cluster_.state().FindServer(id);
   // A removal keeps out the process that is about to be stopped. One that starts later is wanted.
   const bool was_out = before == nullptr || before->removed_ns != 0;
+  if (was_out && !cluster_.servers().WhyUnconfirmed(status).empty()) return;
   const bool is_known =
       before != nullptr && before->name == server.name && (!was_out || before->run == server.run);
   server.evacuates = is_known && before->evacuates;
@@ -400,7 +403,9 @@ void MetaLeader::RescueStranded() {
     const auto is_online = [&](MemberId id) {
       return cluster_.servers().IsOnline(raft::ServerOf(id));
     };
-    if (!std::ranges::all_of(stream.Survivors(), is_online) || Rescue(stream, true)) continue;
+    if (!std::ranges::all_of(stream.Survivors(), is_online) ||
+        !cluster_.servers().RescuesUnasked(stream) || Rescue(stream, true))
+      continue;
     change.streams.push_back(std::move(stream));
     if (change.streams.size() == kStreamsMax) break;
   }

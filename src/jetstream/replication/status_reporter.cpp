@@ -1,5 +1,6 @@
 #include "jetstream/replication/status_reporter.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -91,7 +92,10 @@ void StatusReporter::SendStatus() {
       .takes_transfers = true,
       .memory_level = engine_.host.Memory().level(),
       .takes_durable_changes = true,
-      .sends_receipts = true};
+      .sends_receipts = true,
+      .confirms_stores = settings.options.confirm_stores,
+      .is_confirmed = cluster_.membership().is_confirmed,
+      .unconfirmed = FindUnconfirmed()};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});
@@ -105,6 +109,44 @@ void StatusReporter::SendStatus() {
   status.usage.clear();
   cluster_.servers().OnStatus(cluster_.self(), std::move(status));
   engine_.directory.set_meta(DescribeMeta(cluster_));
+  LogKeptOut();
+}
+
+std::vector<note::Unconfirmed> StatusReporter::FindUnconfirmed() const {
+  std::vector<note::Unconfirmed> stores;
+  for (const auto& [id, status] : cluster_.servers().statuses()) {
+    const ServerRecord* const record = cluster_.state().FindServer(id);
+    if (record != nullptr && record->removed_ns == 0) continue;
+    std::string reason = cluster_.servers().WhyUnconfirmed(status);
+    if (!reason.empty()) stores.push_back({id, std::move(reason)});
+  }
+  return stores;
+}
+
+std::string StatusReporter::WhyKeptOut() const {
+  for (const auto& [id, status] : cluster_.servers().statuses()) {
+    const auto own = std::ranges::find(status.unconfirmed, cluster_.self(), &note::Unconfirmed::id);
+    if (own == status.unconfirmed.end() || !cluster_.servers().IsOnline(id)) continue;
+    return "JetStream does not use this store, because the cluster has recorded another one for "
+           "this server, and " +
+           own->reason +
+           ". Start all servers, and this one with its former store. Only if that is gone for "
+           "good, run 'martlet jetstream confirm " +
+           engine_.settings.options.store_dir +
+           "' and restart this server: what only the former store had is then lost";
+  }
+  return {};
+}
+
+// Not at once, because the servers of a cluster that starts appear one by one.
+void StatusReporter::LogKeptOut() {
+  constexpr uint64_t kQuietMs = 2000;
+  const std::string why = WhyKeptOut();
+  const uint64_t now = engine_.timers.now();
+  logs_at_ms_ = why.empty() ? UINT64_MAX : std::min(logs_at_ms_, now + kQuietMs);
+  if (logs_at_ms_ == 0 || now < logs_at_ms_) return;
+  logs_at_ms_ = 0;
+  engine_.host.Report(base::LogLevel::kError, why);
 }
 
 }  // namespace martlet::jetstream

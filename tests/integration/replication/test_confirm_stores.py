@@ -62,7 +62,7 @@ def test_an_only_replica_is_not_given_up_for_a_failed_mount(new_cluster, martlet
     unmount(first)
     first.start()
     first.wait_for_log(KEPT_OUT + "stream 'APP > ONE' may have messages only there")
-    assert KEPT_OUT in first.json("/healthz")["error"]
+    assert KEPT_OUT in first.get("/healthz").body
     assert first.upgrade().returncode == 0
     for member in cluster.members:
         client = cluster.client(member)
@@ -170,7 +170,7 @@ def test_a_minority_confirms_no_start(new_cluster):
     for member in first, *absent:
         member.kill()
     first.start()
-    wait_for(lambda: "start n3, n4" in first.get("/healthz").body, "it has met the second server")
+    wait_for(lambda: "META.RESCUE" in first.get("/healthz").body, "it has met the second server")
     for _ in range(2):
         assert error_code(cluster.client(first).once("$JS.API.STREAM.MSG.GET.ONE", {"seq": 1}).json()) == 10008
     absent[0].start()

@@ -80,7 +80,7 @@ def test_a_store_that_brings_its_streams_converts_only_on_request(new_cluster):
     seed.kill()
     for guest in cluster.members[1:]:
         guest.wait_for_log("JetStream waits for server n1")
-        assert "waits for server n1" in guest.json("/healthz")["error"] and "streams_waiting" in kinds(guest)
+        assert "waits for server n1" in guest.get("/healthz").body and "streams_waiting" in kinds(guest)
         assert guest.get("/healthz?js-enabled-only=true").status == 200
     cluster.revive()
     assert not any(map(is_replicated, cluster.members))
@@ -114,6 +114,7 @@ def test_an_emptied_seed_waits_for_its_cluster(new_cluster, plain_stays_up):
 def test_a_cluster_of_one_with_other_links_does_not_wait(member_command, block):
     port = free_port()
     with Member(member_command, "n1", port, [port], top=accounts() + block.format(port=free_port())) as one:
+        one.wait_ready()
         wait_for(lambda: one.get("/healthz").status == 200, one.log)
         assert ALONE not in one.log()
 

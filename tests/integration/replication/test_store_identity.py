@@ -363,6 +363,8 @@ def test_a_moved_store_runs_alone_as_the_log_says(new_cluster, martlet):
     client = cluster.client(first)
     assert "it was moved or copied" in wait_for(lambda: api_error(client), "an error of JetStream")["description"]
     first.follow_advice(martlet)
+    first.wait_for_log("waits for 2 of the other stores")
+    first.follow_advice(martlet)
     sent["ONE"] |= cluster.app.fill("ONE", 3)
     cluster.revive()
     fill_and_check(cluster, sent)
