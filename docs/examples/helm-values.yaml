@@ -12,6 +12,8 @@ config:
     memoryStore:
       enabled: true
       maxSize: 256Mi
+    merge:
+      confirm_stores: true  # a pod with an empty or copied volume waits instead of serving
   merge:
     accounts:
       APP:
