@@ -17,7 +17,7 @@ inline bool IsOfGateway(const subject::Filter& filter) { return PeerOf(filter).g
 
 inline bool MayCross(const GatewayPeer& gateway, std::string_view subject) {
   if (!subject.starts_with('$')) return true;
-  if (const subject::AckMark mark = subject::AckMarkOf(subject))
+  if (const subject::AckMark mark = subject::AckMarkOf(subject); subject::IsMarkOfCluster(mark))
     return mark == gateway.ack_mark && !gateway.has_own_mark;
   return gateway.shares_plain.load(std::memory_order_relaxed) ||
          !subject::IsClusterScoped(subject) ||

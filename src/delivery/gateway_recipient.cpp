@@ -65,7 +65,11 @@ void GatewayRecipient::AppendRewritten(Message message, std::string_view queues,
 void GatewayRecipient::RewriteSubject(Message& message, std::string_view& queues) {
   const auto ack = subject::AckSubject::Parse(message.subject);
   const bool is_short_ack = ack && !ack->is_long;
-  if (is_short_ack) subject::AppendMarkedAck(*ack, 0, subject_.erase());
+  if (is_short_ack) {
+    // The mark of a leaf node is still needed behind the gateway.
+    const subject::AckMark mark = subject::AckMarkOf(message.subject);
+    subject::AppendMarkedAck(*ack, subject::IsMarkOfCluster(mark) ? 0 : mark, subject_.erase());
+  }
   const bool is_unqualified =
       is_short_ack ||
       ((ack || !keeps_domain_) && subject::Unqualify(message.subject, peer_domain_, subject_)) ||

@@ -1,4 +1,4 @@
-// Names a cluster in an ack subject of the short form. Pure.
+// Names a cluster, or a side of a leaf link, in an ack subject of the short form. Pure.
 //
 // Some client libraries take the numbers from fixed places, and fail on the long form. Leading
 // zeros change no number and no place, and permissions for the short form keep matching.
@@ -30,6 +30,22 @@ inline AckMark AckMarkOfDomain(std::string_view domain) {
 /// 0 for an empty name, as without gateways.
 inline AckMark AckMarkOfCluster(std::string_view name) {
   return name.empty() ? 0 : AckMarkOfDomain(DomainOfCluster(name));
+}
+
+/// Whether AckMarkOfDomain() can give it.
+inline bool IsMarkOfCluster(AckMark mark) {
+  constexpr AckMark kUsed = 15U | 15U << kAckMarkBits | 15U << 3 * kAckMarkBits;
+  return mark != 0 && ((mark - 1) & ~kUsed) == 0;
+}
+
+/// For a JetStream without gateways, by its domain or the name of its cluster or server. It is one
+/// of the 27,648 marks that use the same three numbers, begin with a zero and are no cluster's.
+inline AckMark AckMarkOfSide(std::string_view name) {
+  constexpr AckMark kUsed = kAckZerosMax * (1U | 1U << kAckMarkBits | 1U << 3 * kAckMarkBits);
+  for (uint64_t seed = 1;; ++seed) {
+    const AckMark mark = static_cast<AckMark>(base::HashBytes(name, seed)) & kUsed;
+    if ((mark & kAckZerosMax) != 0 && !IsMarkOfCluster(mark)) return mark;
+  }
 }
 
 /// Calls `each(front, zeros, rest)` for the numbers of an AckSubject::rest. The first has the names

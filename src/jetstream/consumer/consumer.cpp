@@ -35,6 +35,26 @@ void AppendTokens(std::string& subject, subject::AckMark mark, Numbers... number
   subject.append(text.data(), static_cast<size_t>(end - text.data()));
 }
 
+// A domain is there to be told from others, and the long form of the subject names it anyway.
+subject::AckMark AckMarkToSend(const Settings& settings) {
+  const JetStreamOptions& options = settings.options;
+  if (settings.ack_mark != 0 || options.domain.empty() || options.ack_fc_v2)
+    return settings.ack_mark;
+  return subject::AckMarkOfSide(options.domain);
+}
+
+// `scope` names the consumer in the short form. A linked server marks a delivery that has no mark
+// with the name under which it knows this side.
+bool IsAckForNamesake(std::string_view subject, std::string_view scope, const Settings& settings) {
+  const size_t first_number = subject::AckSubject::kRoot.size() + scope.size() + 1;
+  if (first_number >= subject.size() || subject[first_number] != '0') return false;
+  const subject::AckMark mark = subject::AckMarkOf(subject);
+  return mark != 0 && mark != settings.ack_mark &&
+         mark != subject::AckMarkOfSide(settings.options.domain) &&
+         mark != subject::AckMarkOfSide(settings.cluster_name) &&
+         mark != subject::AckMarkOfSide(settings.server_name);
+}
+
 }  // namespace
 
 Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
@@ -369,7 +389,7 @@ bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
   const uint64_t left = undelivered() - (next.again ? 0 : 1);
   std::string& ack = context_.text_buffer.assign("$JS.ACK.").append(shared_.scope());
-  AppendTokens(ack, context_.settings.ack_mark, next.deliveries, message.sequence,
+  AppendTokens(ack, AckMarkToSend(context_.settings), next.deliveries, message.sequence,
                acks_.state().delivered().consumer + 1, message.time_ns, left);
   std::string headers;
   std::string_view shown_headers = message.headers;
@@ -432,6 +452,7 @@ bool Consumer::Send(const NextDelivery& next) {
 void Consumer::OnAck(const Incoming& message) {
   if (stream_.config().Is(MoveStage::kFrozen) && stream_.is_parked()) [[unlikely]]
     return;
+  if (IsAckForNamesake(message.subject, shared_.scope_v1(), context_.settings)) return;
   if (const auto request = acks_.OnAck(message)) pull_.AddRequest(message.reply, *request);
 }
 
