@@ -6,6 +6,7 @@
 #include "delivery/gateway_choice.h"
 #include "delivery/import_trail.h"
 #include "delivery/leaf_peer.h"
+#include "delivery/link_acks.h"
 #include "delivery/route_exports.h"
 #include "mqtt/write_order.h"
 #include "subject/cluster_scope.h"
@@ -46,7 +47,7 @@ bool MaySendMqttWrite(const subject::Filter& filter, const Message& message,
   if (!is_passed_down && MayLeadToWritersStreams(filter, message)) return true;
   if (!is_copy) return false;
   const std::string_view own = message.subject.substr(message.subject.find("msgs.") + 5);
-  return !own.empty() && !peer.rules->DeniesSending(own);
+  return !own.empty() && peer.rules->Sends(own);
 }
 
 }  // namespace
@@ -127,8 +128,9 @@ bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& me
                             const Source& source) {
   core_.delivery_steps += match.leaves.size();
   const subject::Filter* reply = nullptr;
+  const bool stays_here = IsAckToKeepHere(message.subject, match, *core_.options);
   for (const subject::Filter* filter : match.leaves) {
-    if (!Reaches(*filter, message, source)) continue;
+    if (!Reaches(*filter, message, source) || (stays_here && !IsOfGateway(*filter))) continue;
     const LeafPeer& peer = PeerOf(*filter);
     if (peer.link_key == 0) [[likely]] {
       peers_.AddTarget(filter->route(), {});

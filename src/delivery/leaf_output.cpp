@@ -15,6 +15,17 @@ void LeafOutput::SendLine(std::string_view line) {
 }
 
 void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
+  if (message.subject.starts_with("$MQTT.") && screen_ != nullptr) [[unlikely]]
+    return WriteScreened(message, queues, takes_headers);
+  Write(message, queues, takes_headers);
+}
+
+void LeafOutput::WriteScreened(const Message& message, std::string_view queues,
+                               bool takes_headers) {
+  screen_(message, [&](const Message& passed) { Write(passed, queues, takes_headers); });
+}
+
+void LeafOutput::Write(const Message& message, std::string_view queues, bool takes_headers) {
   ShardCore& core = connection_.core();
   if (message.trail_bytes != 0) [[unlikely]] {
     out().Append("+OK ");

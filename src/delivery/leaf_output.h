@@ -1,9 +1,12 @@
 // Writes what goes to a leaf node or a hub.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include <absl/functional/function_ref.h>
 
 #include "delivery/message.h"
 #include "delivery/recipient.h"
@@ -17,6 +20,9 @@ namespace martlet::delivery {
 /// Thread: its shard's.
 class LeafOutput {
  public:
+  /// Gets what goes to a subject under `$MQTT.`, and sends what may go in its place.
+  using Screen = std::function<void(const Message&, absl::FunctionRef<void(const Message&)> send)>;
+
   explicit LeafOutput(Recipient& connection)
       : connection_(connection), compressed_(connection.core().pool) {
     connection.is_leaf_link_ = true;
@@ -40,6 +46,7 @@ class LeafOutput {
     member_ = std::move(hash);
     account_ = account;
   }
+  void SetScreen(Screen screen) { screen_ = std::move(screen); }
   bool marks() const { return !member_.empty(); }
   Recipient& connection() const { return connection_; }
   size_t pending_bytes() const {
@@ -48,6 +55,9 @@ class LeafOutput {
 
  private:
   Outbound& out() { return compressed_.in_front_of(connection_.outbound()); }
+  void Write(const Message& message, std::string_view queues, bool takes_headers);
+  [[gnu::noinline]] void WriteScreened(const Message& message, std::string_view queues,
+                                       bool takes_headers);
   [[gnu::noinline]] void AppendResponse(Message message, std::string_view queues,
                                         bool takes_headers);
   void AfterAppend();
@@ -57,6 +67,7 @@ class LeafOutput {
   std::string member_;
   AccountId account_ = 0;
   std::string trail_;
+  Screen screen_;
 };
 
 }  // namespace martlet::delivery

@@ -169,6 +169,20 @@ std::string PurgeBody(std::string_view filter) {
   return JsonObject([&](json::Writer& json) { json.Member("filter", filter); });
 }
 
+std::string PurgeBeforeBody(std::string_view filter, uint64_t sequence) {
+  return JsonObject([&](json::Writer& json) {
+    json.Member("seq", sequence);
+    json.Member("filter", filter);
+  });
+}
+
+std::string NextMessageBody(std::string_view filter, uint64_t sequence) {
+  return JsonObject([&](json::Writer& json) {
+    json.Member("seq", sequence);
+    json.Member("next_by_subj", filter);
+  });
+}
+
 std::string NextMessagesBody(std::string_view filter, uint64_t sequence) {
   return JsonObject([&](json::Writer& json) {
     json.Member("seq", sequence);
@@ -236,6 +250,7 @@ std::optional<StoredMessage> ReadStoredMessage(std::string_view body) {
     VisitMembers(object.text, [&](std::string_view name, const json::Value& value) {
       const absl::string_view text(value.text.data(), value.text.size());
       if (name == "seq") message.sequence = Count(value);
+      if (name == "subject") message.subject = value.text;
       if (name == "hdrs") is_whole &= absl::Base64Unescape(text, &message.headers);
       if (name == "data") is_whole &= absl::Base64Unescape(text, &message.body);
     });

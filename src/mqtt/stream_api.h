@@ -62,6 +62,9 @@ std::string CreateConsumerBody(std::string_view stream, std::string_view config)
 std::string LastMessageBody(std::string_view subject);
 std::string DeleteMessageBody(uint64_t sequence);
 std::string PurgeBody(std::string_view filter);
+std::string PurgeBeforeBody(std::string_view filter, uint64_t sequence);
+/// For STREAM.MSG.GET, of the first message from `sequence` on.
+std::string NextMessageBody(std::string_view filter, uint64_t sequence);
 /// For a direct get of the next messages from `sequence` on.
 std::string NextMessagesBody(std::string_view filter, uint64_t sequence);
 /// The same for several filters. It is refused if they match more than 1,024 subjects.
@@ -125,6 +128,7 @@ struct StoredMessage {
   uint64_t sequence = 0;
   std::string headers;
   std::string body;
+  std::string subject;
 };
 /// From the answer to STREAM.MSG.GET.
 std::optional<StoredMessage> ReadStoredMessage(std::string_view body);

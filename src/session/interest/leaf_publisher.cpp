@@ -5,6 +5,7 @@
 
 #include "accounts/stream_access.h"
 #include "base/go_text.h"
+#include "delivery/link_acks.h"
 #include "delivery/request_info.h"
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
@@ -52,6 +53,8 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
 
   if (subject::HasGatewayPrefix(op.reply)) [[unlikely]]
     traffic_.AwaitResponse(op.reply.substr(0, subject::kGatewayPrefixBytes + message.reply.size()));
+  else if (!message.shown_subject.empty())
+    MarkAckSubject(message);
 
   if (context_.gateway != nullptr && subject::HasGatewayPrefix(op.subject)) [[unlikely]] {
     Return(message);
@@ -101,6 +104,33 @@ bool LeafPublisher::TakeUnlisted(const Message& message) {
   return false;
 }
 
+// Without a mark, the ack would be taken by a consumer of the same names on this side.
+void LeafPublisher::MarkAckSubject(Message& delivery) {
+  const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(delivery.reply);
+  if (!ack || ack->is_long || subject::AckMarkOf(delivery.reply) != 0) return;
+  const subject::MatchResult& match = context_.cache.MatchOnce(delivery.account, delivery.reply);
+  const auto is_elsewhere = [this](const LeafPeer& other) { return other.origin != peer_.origin; };
+  if (!delivery::HasConsumerInCluster(match) &&
+      !delivery::HasConsumerBehindLink(match, is_elsewhere))
+    return;
+  const std::string& name = role_.origin.empty() ? role_.peer_name : role_.origin;
+  subject::AppendMarkedAck(*ack, subject::AckMarkOfSide(name), marked_reply_);
+  delivery.reply = marked_reply_;
+}
+
+// nats-server passes on the acks for its own consumers. Those for a consumer here have a mark.
+bool LeafPublisher::IsAckOfPeer(const Message& message) {
+  const Options& options = *context_.options;
+  if (role_.takes_passed_on || options.jetstream.domain.empty() ||
+      !message.subject.starts_with(subject::AckSubject::kRoot) ||
+      subject::AckMarkOf(message.subject) != 0)
+    return false;
+  const subject::MatchResult& match = context_.cache.MatchOnce(message.account, message.subject);
+  return delivery::HasConsumerInCluster(match) &&
+         delivery::HasConsumerBehindLink(
+             match, [this](const LeafPeer& other) { return other.link == peer_.link; });
+}
+
 // The peer has sent it for the mapping, and knows nothing of the groups behind that.
 bool LeafPublisher::Map(Message& message, const accounts::Mapping& mapping) {
   unmapped_ = message.subject;
@@ -117,6 +147,9 @@ bool LeafPublisher::Map(Message& message, const accounts::Mapping& mapping) {
 
 // For the server itself, or with headers that may name a client.
 void LeafPublisher::PublishInspected(Message message) {
+  std::optional<OwnedMessage> screened;
+  if (IsAckOfPeer(message) || !traffic_.copy_screen().Take(message, screened)) return;
+  if (screened) message = screened->view();
   const auto alias = subject::ParseDomainAlias(message.subject);
   if (alias && leaf::IsOwnDomain(*context_.options, alias->domain)) {
     if (peer_.rules->DeniesAlias(alias->subject)) {
@@ -172,7 +205,7 @@ void LeafPublisher::Deliver(const Message& run, subject::MatchCache::Memo& memo)
   if (context_.delivery->leaves().HasCircled(run)) [[unlikely]]
     return;
   if (context_.mqtt != nullptr && run.header_bytes > 0 &&
-      !PassLinkCopies(*context_.mqtt, run, *peer_.rules, LinkSource())) {
+      !PassLinkCopies(*context_.mqtt, run, LinkSource())) {
     return;
   }
   const auto serve = [&](const Message& part) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "delivery/leaf_peer.h"
@@ -33,6 +34,8 @@ class LeafPublisher {
   [[gnu::cold]] void Return(const Message& response);
   void Count(const Message& message);
   [[gnu::noinline]] bool TakeUnlisted(const Message& message);
+  [[gnu::noinline]] void MarkAckSubject(Message& delivery);
+  bool IsAckOfPeer(const Message& message);
   /// False: the message is lost.
   [[gnu::noinline]] bool Map(Message& message, const accounts::Mapping& mapping);
   [[gnu::noinline]] void PublishInspected(Message message);
@@ -49,6 +52,7 @@ class LeafPublisher {
   Intake<proto::RouteParser>& input_;
   std::optional<std::string_view> queues_;  // nothing: all groups
   std::string_view unmapped_;               // the subject as it came, if a mapping has applied
+  std::string marked_reply_;
 };
 
 }  // namespace martlet::session

@@ -33,7 +33,10 @@ LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role r
       client_(client),
       output_(output),
       role_(std::move(role)),
-      wanted_(Open(nullptr, std::make_shared<const leaf::Rules>(role_))) {
+      wanted_(Open(nullptr, std::make_shared<const leaf::Rules>(role_))),
+      copy_screen_(client.context(), role_, rules()) {
+  output_.SetScreen(
+      [this](const Message& run, CopyScreen::Send send) { copy_screen_.Pass(run, send); });
   if (role_.is_spoke) client.context().uplinks.push_back(&client);
 }
 
@@ -41,6 +44,7 @@ void LeafTraffic::Start() { client_.context().interest->leaves().Join(*this); }
 
 LeafTraffic::~LeafTraffic() {
   replies_timer_.Disarm();
+  output_.SetScreen(nullptr);
   ShardContext& context = client_.context();
   if (role_.is_spoke) std::erase(context.uplinks, &client_);
   context.interest->leaves().Leave(*this);

@@ -20,6 +20,7 @@
 #include "proto/route_parser.h"
 #include "session/intake.h"
 #include "session/interest/remote_interest.h"
+#include "session/mqtt/copy_scope.h"
 
 namespace martlet::session {
 
@@ -63,6 +64,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
 
   const leaf::Role& role() const { return role_; }
   const leaf::Rules& rules() const { return *wanted_->leaf()->rules; }
+  CopyScreen& copy_screen() { return copy_screen_; }
   /// The route() of its filters in the index.
   subject::RouteKey key() const { return wanted_->key(); }
   /// Of the peer.
@@ -97,6 +99,7 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   delivery::LeafOutput& output_;
   const leaf::Role role_;
   std::unique_ptr<RemoteInterest> wanted_;
+  CopyScreen copy_screen_;
   // The same in the accounts of its stream imports, for each that it uses. A filter's weight is the
   // sum of those that lead to it.
   std::vector<std::unique_ptr<RemoteInterest>> shadows_;

@@ -11,8 +11,8 @@
 
 namespace martlet::session {
 
-/// An importer must not hold up the publishers of another account for long. So they leave their
-/// copies here, and these are stored in order when the stream is back.
+/// For late copies that no ImportSpool can take, because the exporter has no streams here. They are
+/// stored in order when the importer's stream is back.
 ///
 /// Thread: its shard's.
 /// Bound:  kBytesMax, and an hour without an answer. What is dropped is counted and logged.

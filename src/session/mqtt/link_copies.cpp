@@ -46,9 +46,8 @@ class LinkCopy {
         trail_(mqtt::LastHeader(headers_, kCopyTrailHeader)) {}
 
   /// Returns whether it is still needed as it came.
-  bool Pass(const leaf::Rules& rules) {
+  bool Pass() {
     if (!IsSubjectOfTopic(subject_, *context_.options)) return true;
-    if (!rules.Takes(subject_)) return !rules.DeniesAlias(subject_) || PassDenied();
     if (HasCircled(subject_)) return Discard();
     if (!delivery::IsTrail(trail_) || IsConfinedCopy(headers_) || IsMappedForUs()) return true;
     std::string buffer;
@@ -59,7 +58,7 @@ class LinkCopy {
     if (mapped == subject_) return true;
     // Sessions on the other side read the same stream, and no mapping applies to them.
     const bool is_shared =
-        MaySenderUseOurStreams() || (!account().has_local_streams() && HasStreams());
+        MayWriterUseOurStreams(copy_) || (!account().has_local_streams() && HasStreams());
     if (!mapped.empty()) is_shared ? StoreAlso(mapped) : PublishAs(mapped);
     return is_shared;
   }
@@ -67,8 +66,6 @@ class LinkCopy {
  private:
   MqttAccount& account() const { return service_.AccountOf(copy_.account); }
   bool is_from_hub() const { return source_.origin == Origin::kUplink; }
-  // nats-server and 0.2.0 do not say whose streams they use.
-  bool MaySenderUseOurStreams() const { return tag_ ? tag_->is_local == 0 : !copy_.reply.empty(); }
 
   bool HasStreams() const {
     const Importers::Streams streams = service_.importers().StreamsOf(copy_.account);
@@ -131,23 +128,12 @@ class LinkCopy {
                         copies, headers, writes, &source_);
   }
 
-  // The devices behind the link may need it in these streams. A current sender confines it itself.
-  bool PassDenied() const {
-    if (!MaySenderUseOurStreams()) return false;
-    if (tag_) return true;
-    Republish(copy_.subject, copy_.reply, ConfineCopy(headers_, copy_.leaf_origin()));
-    return false;
-  }
-
-  void PublishAs(std::string_view mapped) const {
-    Republish(std::string(prefix_).append(mapped), {},
-              mqtt::ReplaceHeader(headers_, "Nmqtt-RTopic", mqtt::SubjectToTopic(mapped)));
-  }
-
   // Also to queue groups, through which a stream gets its messages while it changes its leader.
-  void Republish(std::string_view subject, std::string_view reply, std::string_view headers) const {
+  void PublishAs(std::string_view mapped) const {
+    const std::string subject = std::string(prefix_).append(mapped);
+    const std::string headers =
+        mqtt::ReplaceHeader(headers_, "Nmqtt-RTopic", mqtt::SubjectToTopic(mapped));
     Message changed = service_.bus().Compose(copy_.account, subject, headers, body_);
-    changed.reply = reply;
     changed.set_leaf_origin(copy_.leaf_origin());
     // A hub sends a copy to each member.
     const auto queues = is_from_hub() ? std::optional(std::string_view()) : std::nullopt;
@@ -188,10 +174,9 @@ class LinkCopy {
 
 }  // namespace
 
-bool PassLinkCopies(MqttService& service, const Message& run, const leaf::Rules& rules,
-                    const delivery::Source& source) {
+bool PassLinkCopies(MqttService& service, const Message& run, const delivery::Source& source) {
   return !subject::IsMqttCopy(run.subject) || run.count != 1 ||
-         LinkCopy(service, run, source).Pass(rules);
+         LinkCopy(service, run, source).Pass();
 }
 
 }  // namespace martlet::session

@@ -6,6 +6,7 @@ mqtt_session_sources = files(
   'filter_change.cpp',
   'id_reservations.cpp',
   'import_backlog.cpp',
+  'import_spool.cpp',
   'importers.cpp',
   'link_copies.cpp',
   'mqtt_account.cpp',

@@ -43,6 +43,20 @@ std::string MappedDomain(ShardContext& context, AccountId account) {
   return alias && alias->subject == request && !mapped.is_random ? std::string(alias->domain) : "";
 }
 
+// A mapping can make the name of a domain an alias of another, whose name the answers then bear.
+std::string DomainBehindAlias(ShardContext& context, AccountId account, const std::string& domain) {
+  const std::string& own = context.options->jetstream.domain;
+  if (domain.empty() || domain == own) return domain;
+  const std::string request = "API.STREAM.INFO." + std::string(mqtt::kSessionStream);
+  const std::string addressed = "$JS." + domain + "." + request;
+  std::string buffer;
+  const MappedSubject mapped = MapSubject(context, account, addressed, buffer);
+  if (mapped.is_random) return domain;
+  if (mapped.subject == "$JS." + request) return own;
+  const auto alias = subject::ParseDomainAlias(mapped.subject);
+  return alias && alias->subject == "$JS." + request ? std::string(alias->domain) : domain;
+}
+
 }  // namespace
 
 std::string MqttAccount::DomainToken(ShardContext& context, AccountId account) {
@@ -50,6 +64,7 @@ std::string MqttAccount::DomainToken(ShardContext& context, AccountId account) {
   const auto own = options.default_js_domains.find(context.accounts[account].name);
   std::string domain = own != options.default_js_domains.end() ? own->second : std::string();
   if (domain.empty()) domain = options.mqtt.js_domain;
+  domain = DomainBehindAlias(context, account, domain);
   if (domain.empty()) domain = MappedDomain(context, account);
   if (domain.empty() && own == options.default_js_domains.end()) domain = options.jetstream.domain;
   return domain.empty() ? domain : domain + ".";
@@ -97,6 +112,7 @@ bool MqttAccount::IsOfOtherDomain(const mqtt::ApiReply& reply) const {
     return false;
   // Without a JetStream or a domain of its own, the server cannot know the right one.
   if (domain_token_.empty()) return has_local_streams_ && !reply.domain.empty();
+  if (!streams_.other_domain().empty()) return reply.domain != streams_.other_domain();
   return reply.domain != std::string_view(domain_token_).substr(0, domain_token_.size() - 1);
 }
 

@@ -57,8 +57,12 @@ class MqttAccount {
   void Locate();
   /// For a mqtt::WriteTag, of the stream of retained messages or of the others.
   uint64_t& stream_id(bool retained) { return stream_ids_[retained ? 1 : 0]; }
-  /// Of the uplink behind which its streams were last seen. May be null.
-  std::shared_ptr<const leaf::Rules>& uplink_rules() { return uplink_rules_; }
+  /// The link behind which its streams were last seen.
+  struct Uplink {
+    std::shared_ptr<const leaf::Rules> rules;  // null: there was none
+    bool heeds_sides = false;                  // see copy_scope.h
+  };
+  Uplink& uplink() { return uplink_; }
   std::string ApiSubject(std::string_view operation, std::string_view stream,
                          std::string_view consumer = {}) const;
   /// REQUIRES: the streams have been ready.
@@ -95,7 +99,7 @@ class MqttAccount {
   std::string domain_token_;
   bool has_local_streams_ = false;
   std::array<uint64_t, 2> stream_ids_ = {};
-  std::shared_ptr<const leaf::Rules> uplink_rules_;
+  Uplink uplink_;
   uint64_t next_warning_ms_ = 0;
   MqttBus::Inbox replies_, connect_notices_, save_notices_;
   MqttBus::Inbox deleted_consumers_, deleted_release_consumers_;

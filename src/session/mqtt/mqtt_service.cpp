@@ -10,6 +10,7 @@
 #include "session/mqtt/copy_interest.h"
 #include "session/mqtt/copy_scope.h"
 #include "session/mqtt/import_backlog.h"
+#include "session/mqtt/import_spool.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_client.h"
 #include "session/mqtt/mqtt_limits.h"
@@ -93,6 +94,18 @@ void MqttService::OnBacklogEmpty(AccountId importer) {
   for (const auto& [number, queue] : queues_) queue->OnBacklogEmpty(importer);
 }
 
+ImportSpool& MqttService::SpoolOf(AccountId exporter) {
+  std::unique_ptr<ImportSpool>& own = spools_[exporter];
+  if (own == nullptr) own = std::make_unique<ImportSpool>(AccountOf(exporter));
+  return *own;
+}
+
+void MqttService::OnSpoolRead(AccountId exporter) {
+  for (const auto& [number, queue] : queues_) {
+    if (queue->account().id() == exporter) queue->OnSpoolRead();
+  }
+}
+
 void MqttService::OnNatsPublish(const Message& message, ClientSession& client) {
   for (uint32_t i = 0; i < message.count; ++i) {
     const std::string_view payload = message.payload_line(i).substr(0, message.payload.size());
@@ -126,6 +139,7 @@ void MqttService::OnAccountsChanged(const accounts::Changes& changes) {
     if (found != accounts_.end() && change.version != nullptr) found->second->Locate();
     if (copy_interest_ != nullptr) copy_interest_->Update(change.id);
   }
+  for (const auto& [exporter, spool] : spools_) spool->OnAccountsChanged();
   if (sweepers_ != nullptr) sweepers_->OnAccountsChanged(changes);
 }
 
@@ -156,6 +170,17 @@ void MqttService::Export(handover::Writer& out) const {
       if (const ImportBacklog* const backlog = FindBacklog(id)) backlog->Export(out);
     }
   }
+  ExportSessions(out);
+  const handover::Writer::Group all(out);
+  for (const auto& [id, account] : accounts_) {
+    if (account->streams().other_domain().empty()) continue;
+    const handover::Writer::Group one(out);
+    out.Number(id);
+    out.Text(account->streams().other_domain());
+  }
+}
+
+void MqttService::ExportSessions(handover::Writer& out) const {
   const handover::Writer::Group all(out);
   for (const auto& [number, session] : sessions_) {
     const handover::Writer::Group one(out);
@@ -180,6 +205,12 @@ void MqttService::Import(handover::Reader& in) {
   }
   for (handover::Reader all = fields.Group(); all.more();)
     all.Group().Isolate([&](handover::Reader& one) { ImportSession(one); });
+  for (handover::Reader all = fields.Group(); all.more();) {
+    all.Group().Isolate([&](handover::Reader& one) {
+      MqttAccount& account = AccountOf(context_.accounts.Read(one));
+      account.streams().set_other_domain(one.Text());
+    });
+  }
 }
 
 void MqttService::ImportSession(handover::Reader& in) {

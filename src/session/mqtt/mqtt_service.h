@@ -18,6 +18,7 @@ namespace martlet::session {
 
 class CopyInterest;
 class ImportBacklog;
+class ImportSpool;
 class MqttAccount;
 class MqttClient;
 class MqttSession;
@@ -70,6 +71,9 @@ class MqttService {
   /// Null: nothing waits for that account.
   ImportBacklog* FindBacklog(AccountId importer) const;
   void OnBacklogEmpty(AccountId importer);
+  ImportSpool& SpoolOf(AccountId exporter);
+  /// Its spool knows now for which importers it has entries.
+  void OnSpoolRead(AccountId exporter);
 
   /// A NATS client has published a message or a run. Those with the headers of a QoS or of the
   /// retain flag are stored as if an MQTT client had.
@@ -88,6 +92,7 @@ class MqttService {
   void OnTakenOver();
 
  private:
+  void ExportSessions(handover::Writer& out) const;
   void ImportSession(handover::Reader& in);
   void DeleteReleased();
   void StartCopyInterest();
@@ -105,6 +110,7 @@ class MqttService {
   absl::flat_hash_map<AccountId, std::unique_ptr<MqttAccount>> accounts_;
   absl::flat_hash_map<uint64_t, std::unique_ptr<MqttSession>> sessions_;  // by client number
   absl::flat_hash_map<AccountId, std::unique_ptr<ImportBacklog>> backlogs_;
+  absl::flat_hash_map<AccountId, std::unique_ptr<ImportSpool>> spools_;
   std::unique_ptr<CopyInterest> copy_interest_;
   std::unique_ptr<Sweepers> sweepers_;
   std::vector<uint64_t> released_;

@@ -152,6 +152,10 @@ void StoreImportedCopies(const Publication& message, const std::vector<Importers
                          const delivery::Source* link) {
   MqttService& service = writes.account().service();
   Importers& importers = service.importers();
+  // The account of a link need not have streams here, and must not get them for this.
+  const bool may_spool = link == nullptr || (writes.account().has_local_streams() &&
+                                             importers.StreamsOf(writes.account().id()) ==
+                                                 Importers::Streams::kInCluster);
   for (const Importers::Copy& copy : copies) {
     Importers::Streams streams = importers.StreamsOf(copy.account);
     if (streams != Importers::Streams::kInCluster && importers.MayLackLeader(copy.account) &&
@@ -180,7 +184,8 @@ void StoreImportedCopies(const Publication& message, const std::vector<Importers
                 .account = copy.account,
                 .subject = std::move(subject),
                 .headers = std::move(own),
-                .body = std::string(message.body)});
+                .body = std::string(message.body),
+                .source = std::string(may_spool ? message.subject : std::string_view())});
   }
 }
 

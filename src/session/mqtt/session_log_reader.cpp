@@ -10,10 +10,9 @@
 namespace martlet::session {
 
 ApiRequest PurgeLogsRequest(const MqttAccount& account, std::string_view hash, uint64_t sequence) {
-  std::string body = mqtt::PurgeBody(account.SessionSubject(hash).append(mqtt::kAnyLogEntry));
-  body.insert(1, R"("seq":)" + std::to_string(sequence) + ",");
   return {.subject = account.ApiSubject("STREAM.PURGE", mqtt::kSessionStream),
-          .body = std::move(body)};
+          .body = mqtt::PurgeBeforeBody(account.SessionSubject(hash).append(mqtt::kAnyLogEntry),
+                                        sequence)};
 }
 
 SessionLogReader::SessionLogReader(MqttAccount& account, std::string hash,

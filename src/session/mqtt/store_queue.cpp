@@ -10,6 +10,7 @@
 #include "session/mqtt/copy_interest.h"
 #include "session/mqtt/copy_scope.h"
 #include "session/mqtt/import_backlog.h"
+#include "session/mqtt/import_spool.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_limits.h"
 #include "session/mqtt/mqtt_service.h"
@@ -21,7 +22,7 @@ namespace {
 constexpr uint64_t kOtherAnswerMs = 100;
 
 size_t BytesOf(const StoreQueue::Write& write) {
-  return write.subject.size() + write.headers.size() + write.body.size();
+  return write.subject.size() + write.headers.size() + write.body.size() + write.source.size();
 }
 
 // A retry of what was only slow stores it twice, so this is longer than a sync should ever take.
@@ -37,6 +38,16 @@ bool IsCopy(const StoreQueue::Write& write) {
 
 bool IsRetainedCopy(const StoreQueue::Write& write) {
   return write.subject.starts_with(mqtt::kRetainedPrefix);
+}
+
+bool IsSubjectTaken(const mqtt::ApiReply& reply) {
+  return reply.error == mqtt::ApiError::kStoreFailed &&
+         reply.description.find("per subject") != std::string::npos;
+}
+
+// Its stream is in another account, whose failures are not the publisher's.
+bool IsForImporter(const StoreQueue::Write& write) {
+  return write.kind == StoreQueue::Kind::kImported && !write.is_spooled;
 }
 
 bool IsStored(const StoreQueue::Write& write, const mqtt::ApiReply& reply) {
@@ -55,29 +66,69 @@ bool StoreQueue::is_stalled() const {
 
 uint64_t StoreQueue::waited_ms() const { return account_.context().timers.now() - progress_ms_; }
 
-ImportBacklog* StoreQueue::BacklogFor(const Write& write) const {
-  if (write.kind != Kind::kImported || is_backlog_) return nullptr;
-  return account_.service().FindBacklog(write.account);
+ImportSpool* StoreQueue::SpoolFor(const Write& write) const {
+  if (write.source.empty() || account_.streams().state() == StreamSetup::State::kFailed)
+    return nullptr;
+  return &account_.service().SpoolOf(account_.id());
 }
 
-bool StoreQueue::HasUnconfirmedCopy(AccountId importer) const {
+bool StoreQueue::IsBehindOthers(const Write& write) const {
+  if (write.kind != Kind::kImported || write.is_spooled || is_backlog_) return false;
+  ImportSpool* const spool = SpoolFor(write);
+  return (spool != nullptr && spool->Delays(write.account)) ||
+         account_.service().FindBacklog(write.account) != nullptr;
+}
+
+const StoreQueue::Write* StoreQueue::UnconfirmedCopy(AccountId importer) const {
   const auto last = last_copies_.find(std::pair(importer, false));
-  return last != last_copies_.end() && last->second >= first_ &&
-         !writes_[last->second - first_].is_done;
+  if (last == last_copies_.end() || last->second < first_) return nullptr;
+  const Write& write = writes_[last->second - first_];
+  return write.is_done ? nullptr : &write;
 }
 
 void StoreQueue::OnBacklogEmpty(AccountId importer) {
-  if (!HasUnconfirmedCopy(importer)) return;
+  if (UnconfirmedCopy(importer) == nullptr) return;
   const auto first = std::ranges::find_if(writes_, [&](const Write& write) {
     return write.kind == Kind::kImported && write.account == importer && !write.is_done;
   });
   if (first != writes_.end()) SendDeferred(&*first);
 }
 
+void StoreQueue::OnSpoolRead() {
+  for (Write& write : writes_) {
+    if (write.kind == Kind::kImported && !write.is_done && PreviousOf(write) == nullptr)
+      SendDeferred(&write);
+  }
+}
+
+bool StoreQueue::SetAsideAtOnce(Write& write) {
+  if (write.kind != Kind::kImported || is_backlog_) return false;
+  const Write* const previous = UnconfirmedCopy(write.account);
+  if (const ImportSpool* const spool = SpoolFor(write)) {
+    write.is_spooled =
+        (previous == nullptr || previous->is_spooled) && spool->TakesNewCopies(write.account);
+    return false;
+  }
+  ImportBacklog* const backlog = account_.service().FindBacklog(write.account);
+  if (backlog == nullptr || !backlog->takes_new_copies() || previous != nullptr) return false;
+  backlog->Add(write);
+  return true;
+}
+
+void StoreQueue::SetAside(Write& write) {
+  write.is_deferred = false;
+  if (SpoolFor(write) == nullptr) {
+    account_.service().BacklogOf(write.account).Add(write);
+    write.is_done = true;
+    return;
+  }
+  write.is_spooled = true;
+  write.is_sent = false;
+  if (!is_blocked_) Transmit(write);
+}
+
 void StoreQueue::Add(Write write) {
-  ImportBacklog* const backlog = BacklogFor(write);
-  if (backlog != nullptr && backlog->takes_new_copies() && !HasUnconfirmedCopy(write.account))
-    return backlog->Add(write);
+  if (SetAsideAtOnce(write)) return;
   ShardContext& context = account_.context();
   if (number_ == 0) number_ = account_.service().AddQueue(*this);
   if (empty()) progress_ms_ = context.timers.now();
@@ -119,29 +170,51 @@ void StoreQueue::AckAfterWrites(const mqtt::Ack& ack) {
   Advance();
 }
 
+// `account` is that of the stream.
+std::string_view StoreQueue::ReplySubjectOf(Write& write, const Write* previous,
+                                            MqttAccount& account) {
+  std::string& reply = account_.service().scratch().reply;
+  // With the zero it is another writer to the stream, whose order the held messages do not advance.
+  reply.assign(account.reply_prefix()).append(write.is_spooled ? "W.0" : "W.");
+  reply.append(std::to_string(number_));
+  if (write.kind == Kind::kDelete) {
+    mqtt::AppendToken(write.number, reply);
+    return reply;
+  }
+  const mqtt::WriteTag tag = {.number = write.number,
+                              .distance = previous == nullptr ? 0 : write.to_previous,
+                              .attempt = ++write.attempt,
+                              .stream = write.is_spooled ? mqtt::WriteTag::kAnyStream
+                                                         : account.stream_id(IsRetainedCopy(write)),
+                              .is_local = account.has_local_streams() ? 1U : 0U};
+  tag.AppendTo(reply);
+  return reply;
+}
+
+void StoreQueue::SendToSpool(Write& write, const Write* previous) {
+  const ImportSpool::Entry entry =
+      account_.service().SpoolOf(account_.id()).EntryOf(write, number_);
+  if (account_.bus().Send(account_.id(), entry.subject, ReplySubjectOf(write, previous, account_),
+                          entry.headers, write.body))
+    return;
+  account_.streams().Recheck();
+  Block();
+}
+
 void StoreQueue::Transmit(Write& write) {
-  const bool is_own = write.account == account_.id();
+  const bool is_own = write.account == account_.id() || write.is_spooled;
   MqttAccount& account = is_own ? account_ : account_.service().AccountOf(write.account);
   if (is_own && !is_backlog_ && account.streams().Require() != StreamSetup::State::kReady)
     return Block();
   const Write* const previous = PreviousOf(write);
-  write.is_deferred = previous != nullptr ? previous->is_deferred : BacklogFor(write) != nullptr;
+  write.is_deferred = previous != nullptr
+                          ? previous->is_deferred || previous->is_spooled != write.is_spooled
+                          : IsBehindOthers(write);
   if (write.is_deferred) return;
-
-  std::string& reply = account_.service().scratch().reply;
-  reply.assign(account.reply_prefix()).append("W");
-  mqtt::AppendToken(number_, reply);
-  if (write.kind != Kind::kDelete) {
-    const mqtt::WriteTag tag = {.number = write.number,
-                                .distance = previous == nullptr ? 0 : write.to_previous,
-                                .attempt = ++write.attempt,
-                                .stream = account.stream_id(IsRetainedCopy(write)),
-                                .is_local = account.has_local_streams() ? 1U : 0U};
-    tag.AppendTo(reply);
-  } else {
-    mqtt::AppendToken(write.number, reply);
-  }
   write.is_sent = true;
+  if (write.is_spooled) return SendToSpool(write, previous);
+
+  const std::string_view reply = ReplySubjectOf(write, previous, account);
   bool is_taken = false;
   if (write.replacing == Replacing::kPurging) {
     is_taken =
@@ -151,18 +224,36 @@ void StoreQueue::Transmit(Write& write) {
     Recipient* const publisher =
         host_ == nullptr || write.kind == Kind::kDelete ? nullptr : host_->publisher();
     std::string buffer;
-    const std::string_view headers =
+    const std::optional<std::string_view> headers =
         IsCopy(write)
             ? WithCopyScope(account, write.subject, write.headers, write.body.size(), buffer)
             : std::string_view(write.headers);
+    if (!headers) return Withhold(write);
     is_taken =
-        account.bus().Send(write.account, write.subject, reply, headers, write.body, publisher) &&
+        account.bus().Send(write.account, write.subject, reply, *headers, write.body, publisher) &&
         (!IsCopy(write) ||
          IsWantedBeyondCopyInterest(account.context(), write.account, write.subject));
   }
   if (is_taken || write.kind == Kind::kImported) return;
   account.streams().Recheck();
   Block();
+}
+
+// The timer sends its ack, because the caller may be going through the writes.
+void StoreQueue::Withhold(Write& write) {
+  write.is_done = true;
+  // The next copy must not overtake the one before this, which it does not name.
+  if (Write* const previous = PreviousOf(write)) {
+    previous->to_next = write.to_next == 0 ? 0 : previous->to_next + write.to_next;
+    if (Write* const next = NextOf(write)) {
+      next->to_previous = previous->to_next;
+    } else {
+      last_copies_[{write.account, IsRetainedCopy(write)}] = previous->number;
+    }
+  }
+  write.to_previous = 0;
+  account_.context().stats.mqtt_store_failures.Add();
+  account_.context().timers.Arm(timer_, 1);
 }
 
 void StoreQueue::Block() {
@@ -174,10 +265,13 @@ void StoreQueue::Block() {
 void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& message) {
   if (number < first_ || number - first_ >= writes_.size()) return;
   Write& write = writes_[number - first_];
-  if (write.is_done || !write.is_sent || write.account != from.id()) return;
+  if (write.is_done || !write.is_sent ||
+      (write.is_spooled ? account_.id() : write.account) != from.id())
+    return;
   const mqtt::ApiReply reply = mqtt::ReadApiReply(message.headers, message.body);
   if (from.IsOfOtherDomain(reply)) return;
   if (reply.description == mqtt::kWriteOutOfOrder) return OnOutOfOrder(write, message.subject);
+  if (write.is_spooled) return OnSpoolReply(write, reply);
   if (reply.ok() && IsCopy(write)) {
     uint64_t& id = from.stream_id(IsRetainedCopy(write));
     id = reply.stream_id != 0 ? reply.stream_id : std::max(id, mqtt::WriteTag::kNoStream);
@@ -187,6 +281,19 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
   if (IsStored(write, reply)) {
     write.is_done = true;
     write.sequence = reply.ok() ? reply.sequence : 0;
+  } else {
+    Fail(write, mqtt::Reason::kQuotaExceeded, reply.description);
+  }
+  SendDeferred(NextOf(write));
+  Advance();
+}
+
+void StoreQueue::OnSpoolReply(Write& write, const mqtt::ApiReply& reply) {
+  if (reply.is_temporary) return Block();
+  // Only an earlier attempt can have taken its subject.
+  if (reply.ok() || IsSubjectTaken(reply)) {
+    write.is_done = true;
+    account_.service().SpoolOf(account_.id()).OnStored(write.account);
   } else {
     Fail(write, mqtt::Reason::kQuotaExceeded, reply.description);
   }
@@ -211,8 +318,7 @@ void StoreQueue::SendDeferred(Write* first) {
 
 // Returns false if the answer decides about the write.
 bool StoreQueue::OnHoldReply(Write& write, const mqtt::ApiReply& reply) {
-  if (reply.error == mqtt::ApiError::kStoreFailed &&
-      reply.description.find("per subject") != std::string::npos) {
+  if (IsSubjectTaken(reply)) {
     base::TimerWheel& timers = account_.context().timers;
     if (write.replacing != Replacing::kNo) return true;
     write.replacing = Replacing::kConflict;
@@ -239,7 +345,7 @@ void StoreQueue::ReplaceHeld() {
 
 void StoreQueue::Fail(Write& write, mqtt::Reason reason, std::string_view why) {
   write.is_done = true;
-  if (write.kind != Kind::kOptional && write.kind != Kind::kImported) write.failure = reason;
+  if (write.kind != Kind::kOptional && !IsForImporter(write)) write.failure = reason;
   account_.context().stats.mqtt_store_failures.Add();
   account_.LogRarely("Unable to store an MQTT message on " + base::GoQuote(write.subject) +
                      " for account " + base::GoQuote(account_.name()) + ": " + std::string(why));
@@ -288,8 +394,7 @@ void StoreQueue::Retry() {
   for (size_t i = 0; i < writes_.size() && !is_blocked_; ++i) {
     Write& write = writes_[i];
     // A refusal in this account says nothing about a copy that is under way in another.
-    if (write.kind == Kind::kImported && write.is_sent && !write.is_deferred && !is_overdue)
-      continue;
+    if (IsForImporter(write) && write.is_sent && !write.is_deferred && !is_overdue) continue;
     const bool is_copy = IsCopy(write);
     const std::pair<AccountId, std::string_view> key(write.account, write.subject);
     if (write.is_done ? !is_copy || !repeated.contains(key)
@@ -313,13 +418,11 @@ void StoreQueue::GiveUpOverdue() {
   const uint64_t timeout_ms = mqtt_limits::ApiTimeoutMs(*context.options);
   for (Write& write : writes_) {
     if (write.is_done) continue;
-    if (write.kind == Kind::kImported) {
+    if (IsForImporter(write)) {
       if (waited_ms() < timeout_ms ||
           (waited_ms() < 2 * timeout_ms && importers.Listens(write.account)))
         continue;
-      account_.service().BacklogOf(write.account).Add(write);
-      write.is_done = true;
-      write.is_deferred = false;
+      SetAside(write);
       continue;
     }
     const bool has_failed = streams.state() == StreamSetup::State::kFailed;
@@ -379,6 +482,8 @@ void StoreQueue::Export(handover::Writer& out) const {
     out.Flag(write.is_deferred);
     // The next binary checks the session again.
     out.Enum(write.replacing == Replacing::kChecking ? Replacing::kConflict : write.replacing);
+    out.Text(write.source);
+    out.Flag(write.is_spooled);
   }
 }
 
@@ -410,6 +515,12 @@ void StoreQueue::Import(handover::Reader& in) {
         .attempt = one.As<uint32_t>(),
         .is_deferred = one.Flag()};
     write.replacing = one.Enum(Replacing::kStoring);
+    write.source = one.Text();
+    write.is_spooled = one.Flag();
+    if ((write.is_spooled || !write.source.empty()) &&
+        (write.kind != Kind::kImported || !handover::IsWord(write.source) ||
+         !write.subject.starts_with(mqtt::kMessagePrefix)))
+      return one.Fail("an imported MQTT write has an invalid subject");
     if (write.replacing == Replacing::kConflict) wait_ms = kOtherAnswerMs;
     if (!write.is_done && (write.subject.empty() || !handover::IsWord(write.subject)))
       return one.Fail("an MQTT write has an invalid subject");

@@ -18,7 +18,7 @@
 
 namespace martlet::session {
 
-class ImportBacklog;
+class ImportSpool;
 class MqttAccount;
 
 /// Writes are under way together. An ack leaves when all writes before it are stored, so acks keep
@@ -33,7 +33,7 @@ class StoreQueue {
     kNothing,   // only an ack
     kRequired,  // its failure fails the next ack
     kOptional,  // its failure is only counted
-    kImported,  // the same in another account, which moves to its ImportBacklog if it is late
+    kImported,  // the same in another account, which is set aside if it is late
     kHold,      // a message with QoS 2 until its PUBREL
     kDelete,    // of such a message, once all earlier writes are stored
   };
@@ -47,6 +47,8 @@ class StoreQueue {
     std::string subject = {};
     std::string headers = {};
     std::string body = {};
+    /// Of an imported copy: the subject in the exporter's account. Empty: that has no ImportSpool.
+    std::string source = {};
     mqtt::Ack ack = {};  // packet id 0: none
     bool is_sent = false;
     bool is_done = false;
@@ -59,6 +61,7 @@ class StoreQueue {
     uint32_t to_next = 0;
     uint32_t attempt = 0;
     bool is_deferred = false;  // it is sent when the previous one is confirmed, or sent again
+    bool is_spooled = false;   // it goes to the ImportSpool, and is required there
   };
 
   class Host {
@@ -76,7 +79,8 @@ class StoreQueue {
     ~Host() = default;
   };
 
-  /// `host` is null for the server's own writes. The queue of an ImportBacklog never gives up.
+  /// `host` is null for the server's own writes. A queue of copies that were set aside never gives
+  /// up.
   StoreQueue(MqttAccount& account, Host* host, bool is_backlog = false)
       : account_(account), host_(host), is_backlog_(is_backlog) {}
   ~StoreQueue();
@@ -90,6 +94,8 @@ class StoreQueue {
   void Retry();
   /// Sends the copies that have waited behind that importer's backlog.
   void OnBacklogEmpty(AccountId importer);
+  /// Sends those that have waited for the first look at the account's ImportSpool.
+  void OnSpoolRead();
   void FailAll(std::string_view why);
 
   void ReplaceHeld();
@@ -115,9 +121,18 @@ class StoreQueue {
   static constexpr size_t kWritesMax = 1024;
   static constexpr size_t kBytesMax = size_t{8} << 20;
 
-  /// Of the importer for which this is a copy. Null: it has none, or that is empty.
-  ImportBacklog* BacklogFor(const Write& write) const;
-  bool HasUnconfirmedCopy(AccountId importer) const;
+  /// Null: it is no copy that a spool can take.
+  ImportSpool* SpoolFor(const Write& write) const;
+  /// Whether copies for its importer that were set aside may come before it.
+  bool IsBehindOthers(const Write& write) const;
+  /// The last one. Null: all are confirmed.
+  const Write* UnconfirmedCopy(AccountId importer) const;
+  /// For a new one. True: the ImportBacklog has taken it.
+  bool SetAsideAtOnce(Write& write);
+  void SetAside(Write& write);
+  std::string_view ReplySubjectOf(Write& write, const Write* previous, MqttAccount& account);
+  void SendToSpool(Write& write, const Write* previous);
+  void OnSpoolReply(Write& write, const mqtt::ApiReply& reply);
   void Append(Write write);
   /// Null: there is none, or it is done.
   Write* PreviousOf(const Write& write);
@@ -125,6 +140,7 @@ class StoreQueue {
   void OnOutOfOrder(Write& write, std::string_view reply_subject);
   void SendDeferred(Write* first);
   void Transmit(Write& write);
+  void Withhold(Write& write);
   void Block();
   bool OnHoldReply(Write& write, const mqtt::ApiReply& reply);
   void GiveUpOverdue();

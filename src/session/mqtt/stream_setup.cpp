@@ -27,6 +27,7 @@ void StreamSetup::Recheck() {
 void StreamSetup::Forget() {
   for (ApiClient::Pending& call : calls_) call.reset();
   unfinished_ = 0;
+  other_domain_.clear();
   state_ = State::kUnknown;
 }
 
@@ -172,6 +173,8 @@ void StreamSetup::Finish(size_t stream, const mqtt::ApiReply& reply) {
     if (name == mqtt::kMessageStream || name == mqtt::kRetainedStream)
       lacks_ttl_ |= !mqtt::ReadStreamInfo(reply.body).allows_ttl;
     if (name == mqtt::kSessionStream) SetSessionSubjects(mqtt::ReadStreamInfo(reply.body).subject);
+    if (!account_.has_local_streams() && !reply.domain.empty())
+      other_domain_ = reply.domain + "." == account_.domain_token() ? "" : reply.domain;
     if (--unfinished_ > 0) return;
     allows_ttl_ = !lacks_ttl_;
     failure_ = {};

@@ -34,6 +34,10 @@ class StreamSetup {
   /// What the subjects of sessions begin with. A stream that was migrated from another domain keeps
   /// its own. REQUIRES: they have been ready.
   const std::string& session_prefix() const { return session_prefix_; }
+  /// The domain that has answered for them, if a mapping behind a link has led to another than the
+  /// one that was asked. Else empty.
+  const std::string& other_domain() const { return other_domain_; }
+  void set_other_domain(std::string_view domain) { other_domain_ = domain; }
   /// Whether stored messages may have a `Nats-TTL`.
   bool allows_ttl() const { return allows_ttl_; }
 
@@ -60,6 +64,7 @@ class StreamSetup {
   size_t unfinished_ = 0;
   uint64_t next_check_ms_ = 0;
   std::string session_prefix_;
+  std::string other_domain_;
   std::vector<std::string> old_sessions_;  // the streams that are still to be converted
   mqtt::ApiReply failure_;
   std::array<ApiClient::Pending, mqtt::kStreams.size()> calls_;

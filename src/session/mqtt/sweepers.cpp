@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "session/mqtt/import_spool.h"
 #include "session/mqtt/mqtt_account.h"
 #include "session/mqtt/mqtt_service.h"
 #include "session/mqtt/sweeper.h"
@@ -18,6 +19,20 @@ Sweepers::~Sweepers() = default;
 void Sweepers::OnAccountsChanged(const accounts::Changes& changes) {
   for (const accounts::Change& change : changes)
     change.version != nullptr ? Watch(change.id) : void(accounts_.erase(change.id));
+  // An importer may be loaded after its exporter.
+  for (const accounts::Change& change : changes) {
+    if (change.version == nullptr || change.version->routing == nullptr) continue;
+    if (!change.version->routing->services.empty()) ScanSpool(change.id);
+    for (const accounts::LinkPointer& link : change.version->routing->streams)
+      ScanSpool(link->exporter());
+  }
+}
+
+void Sweepers::ScanSpool(AccountId exporter) {
+  const auto found = accounts_.find(exporter);
+  if (found != accounts_.end() && found->second.sweeper != nullptr &&
+      service_.importers().HasAny(exporter))
+    service_.SpoolOf(exporter).Scan();
 }
 
 void Sweepers::Watch(AccountId account) {
@@ -39,8 +54,12 @@ void Sweepers::Watch(AccountId account) {
 
 void Sweepers::Wake(AccountId account) {
   std::unique_ptr<Sweeper>& sweeper = accounts_[account].sweeper;
-  if (sweeper != nullptr) return sweeper->Read();
-  sweeper = std::make_unique<Sweeper>(service_.AccountOf(account));
+  if (sweeper != nullptr) {
+    sweeper->Read();
+  } else {
+    sweeper = std::make_unique<Sweeper>(service_.AccountOf(account));
+  }
+  ScanSpool(account);
 }
 
 void Sweepers::Seek() {

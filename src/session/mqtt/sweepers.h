@@ -39,6 +39,7 @@ class Sweepers {
 
   void Watch(AccountId account);
   void Wake(AccountId account);
+  void ScanSpool(AccountId exporter);
   void Seek();
 
   MqttService& service_;

@@ -213,7 +213,9 @@ def test_the_first_copy_for_an_importer_waits_for_its_leader(cluster, device):
     assert device(near, "absent", clean=False, **APP).message().payload == b"first"
 
 
-def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device):
+@pytest.mark.parametrize("event", ["upgrade", "restart", "kill", "loss"])
+def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device, event):
+    """`event` befalls the publisher's server while the copies wait."""
     three = cluster("js_api_timeout: 2s", IMPORTING)
     three.app.api("STREAM.CREATE.$MQTT_msgs", name="$MQTT_msgs", subjects=["$MQTT.msgs.>"], retention="interest")
     holder = three.leader("$MQTT_msgs")
@@ -227,13 +229,24 @@ def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device):
     for first in range(0, count, 100):
         for packet_id in [writer.send_publish("t/x", b"%d" % number, 1) for number in range(first, first + 100)]:
             writer.expect_ack(PUBACK, packet_id)
-    near.wait_for_log("wait in memory")
-    assert near.upgrade().returncode == 0
-    three.revive()
+    near.wait_for_log("wait in $MQTT_qos2in")
+    if event == "upgrade":
+        assert near.upgrade().returncode == 0
+    else:
+        near.retire() if event == "restart" else near.kill()
+    if event == "loss":
+        holder.start()
+        near = three.others(holder, near)[0]
+    else:
+        three.revive()
+    if event != "upgrade":
+        writer = device(near, "w", clean=False, user="other", password="other")
     writer.publish("t/x", b"%d" % count, 2)
     reader = device(near, "absent", clean=False, **APP)
     assert [int(reader.message().payload) for _ in range(count + 1)] == list(range(count + 1))
     assert metric(near, "store_failures") == 0
+    exporter = three.client(near, user="other")
+    wait_for(lambda: exporter.api("STREAM.INFO.$MQTT_qos2in")["state"]["messages"] == 0, "the copies are removed")
 
 
 @pytest.mark.parametrize("rule", ["import", "export"])

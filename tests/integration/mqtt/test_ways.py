@@ -50,15 +50,15 @@ def with_streams(blocks):
 @pytest.fixture
 def node(server, backend):
     """A hub, or a leaf node whose accounts `linked` are joined to the accounts `to` on `hub`."""
-    def start(name, top, hub=None, linked="A", has_store=True, keys="", to="a"):
+    def start(name, top, hub=None, linked="A", has_store=True, keys="", to="a", accepts=False, js_domain="hub"):
         link = "listen: 127.0.0.1:-1"
         if hub:
             remotes = (f'{{account: {own}, url: "nats://{user}:p@127.0.0.1:{hub.leaf_port}", {keys}}}'
                        for own, user in zip(linked, to, strict=True))
-            link = f"remotes: [{', '.join(remotes)}]"
+            link = f"remotes: [{', '.join(remotes)}]" + (", " + link if accepts else "")
         store = f'jetstream {{store_dir: "{{dir}}/store", domain: {name}}}\n' if has_store else ""
         base = (f"server_name: {name}\nhttp: 127.0.0.1:-1\nleafnodes {{{link}}}\n{store}"
-                f"mqtt {{listen: 127.0.0.1:-1, {'' if has_store else 'js_domain: hub'}}}\n")
+                f"mqtt {{listen: 127.0.0.1:-1, {'' if has_store else 'js_domain: ' + js_domain}}}\n")
         one = server("--io_backend", backend, "--shards", "2", config=base + top)
         one.base = base
         for own, user in zip(linked, to, strict=True) if hub else ():
@@ -213,6 +213,61 @@ def test_a_link_denies_a_topic_to_devices_that_share_a_stream(node, device, rule
     check_secret_stays(device, *((leaf, hub) if rule in ("deny_exports", "publish") else (hub, leaf)), **login("a"))
 
 
+def with_link_user(top, rights):
+    return top.replace("password: p", f"password: p}}, {{user: l, password: p, permissions: {{{rights}}}", 1)
+
+
+@pytest.mark.parametrize("has_store", [False, True])
+@pytest.mark.parametrize("rule", ["publish", "subscribe"])
+def test_an_allow_list_covers_stored_copies(node, device, rule, has_store):
+    top = with_streams({"A": ""})
+    hub = node("hub", with_link_user(top, f'{rule}: [probe, t.open, "$MQTT.>", "$JS.>"]'))
+    leaf = node("leaf", top, hub, has_store=has_store, to="l")
+    for one in (hub, leaf):
+        device(one, "creates the streams", clean=False, **login("a"))
+    settle(leaf, hub), settle(hub, leaf)
+    check_secret_stays(device, *((leaf, hub) if rule == "publish" else (hub, leaf)), **login("a"))
+
+
+@pytest.mark.parametrize("rule", ["deny_exports", "deny_imports"])
+@pytest.mark.parametrize("place", ["middle", "edge"])
+def test_the_uplink_of_a_server_with_a_leaf_port_denies_a_topic(node, device, rule, place):
+    top = with_streams({"A": ""})
+    hub = node("hub", top)
+    below = middle = node("middle", top, hub, has_store=False, keys=f"{rule}: t.secret", accepts=True)
+    if place == "edge":
+        below = node("edge", top, middle, has_store=False)
+        settle(below, hub)
+    near, far = (below, hub) if rule == "deny_exports" else (hub, below)
+    reader, writer = device(far, "r", **login("a")), device(near, "w", **login("a"))
+    reader.subscribe("t/+", 2)
+    for topic, qos in (("t/secret", 1), ("t/secret", 2), ("t/open", 1)):
+        assert writer.publish(topic, qos=qos, retain=True) == 0
+    assert reader.message().topic == "t/open"
+    late = device(far, "late", **login("a"))
+    late.subscribe("t/+")
+    assert late.message().topic == "t/open"
+    if rule == "deny_exports":
+        assert '"t.secret" for account "A" are withheld from devices' in middle.log()
+
+
+def test_a_leaf_denies_a_topic_to_a_hub_that_uses_its_streams(node, device):
+    top = with_streams({"A": ""})
+    hub = node("hub", top, has_store=False, js_domain="leaf")
+    check_secret_stays(device, node("leaf", top, hub, keys="deny_exports: t.secret"), hub, **login("a"))
+
+
+@pytest.mark.parametrize("rule", ["import", "export"])
+def test_the_routes_of_a_leaf_cluster_deny_a_topic(node, device, rule):
+    top, port = with_streams({"A": ""}), free_port()
+    hub = node("hub", top)
+    members = [node(f"leaf{number}", top + f"cluster {{name: L, permissions {{{rule} {{deny: t.secret}}}}, {keys}}}",
+                    hub, has_store=False)
+               for number, keys in enumerate([f"listen: 127.0.0.1:{port}",
+                                              f'listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:{port}"]'])]
+    check_secret_stays(device, *members, **login("a"))
+
+
 def store_unmarked(one, user, subject, headers):
     """As 0.2.0 stores a copy, and as a JetStream publish does."""
     with User(one, user).subscribe("stored") as client:
@@ -220,16 +275,20 @@ def store_unmarked(one, user, subject, headers):
         assert json.loads(client.next().body)["seq"]
 
 
-def test_a_denied_import_withholds_no_copy_of_unknown_origin(node, device):
+@pytest.mark.parametrize("rule", ["deny_exports", "deny_imports"])
+def test_a_copy_of_unknown_origin_does_not_pass_a_rule(node, device, rule):
     top = with_streams({"A": ""})
-    leaf = node("leaf", top, node("hub", top), has_store=False, keys='deny_imports: "t.*", deny_exports: "t.*"')
-    reader = device(leaf, "r", clean=False, **login("a"))
-    reader.subscribe("t/+", 1)
-    reader.disconnect()
-    store_unmarked(leaf, "a", "t.waiting", {"Nmqtt-Pub": "1"})
-    reader = device(leaf, "r", clean=False, **login("a"))
-    store_unmarked(leaf, "a", "t.new", {"Nmqtt-Pub": "1"})
-    assert [reader.message().topic for _ in range(2)] == ["t/waiting", "t/new"]
+    hub = node("hub", top)
+    leaf = node("leaf", top, hub, has_store=False, keys=f"{rule}: t.secret")
+    near, far = (leaf, hub) if rule == "deny_exports" else (hub, leaf)
+    here, there = device(near, "here", **login("a")), device(far, "there", **login("a"))
+    for reader in (here, there):
+        reader.subscribe("t/+", 1)
+    for name in ("secret", "open"):
+        store_unmarked(near, "a", f"t.{name}", {"Nmqtt-Pub": "1"})
+        assert here.message().topic == f"t/{name}"
+    assert there.message().topic == "t/open"
+    assert rule == "deny_exports" or "they name no origin" in hub.log()
 
 
 def test_a_copy_names_its_side_unless_that_exceeds_max_payload(node, device):
@@ -310,15 +369,6 @@ def test_no_stored_copy_of_a_denied_message_crosses_a_link(node, device, key):
         assert message.body != b"secret", message
 
 
-def test_a_link_that_allows_the_copies_needs_no_permission_for_their_topics(node, device):
-    top = with_streams({"A": ""})
-    hub = node("hub", top.replace("password: p", 'password: p, permissions: {publish: [probe, "$MQTT.>"]}'))
-    reader = device(hub, "r", **login("a"))
-    reader.subscribe("t", 1)
-    device(node("leaf", top, hub), "w", **login("a")).publish("t", qos=1)
-    assert reader.message().topic == "t"
-
-
 def test_a_leaf_without_a_store_keeps_a_denied_topic_for_its_own_devices(node, device):
     top = with_streams({"A": ""})
     leaf = node("leaf", top, node("hub", top), has_store=False, keys='deny_exports: "t.*"')
@@ -371,6 +421,18 @@ def test_sessions_follow_a_mapping_of_the_api(node, device, by_reload):
         leaf.reload(leaf.base + mapped)
     reader = device(leaf, "r", clean=False, **login("a"))
     reader.subscribe("t/+", 2)
+    check_all_kinds(device, leaf, reader, "t")
+    assert device(hub, "r", clean=False, **login("a")).session_present
+
+
+@pytest.mark.parametrize("place", ["hub", "leaf"])
+def test_sessions_follow_a_mapping_of_their_domain(node, device, place):
+    alias = {"hub": "", "leaf": "", place: 'mappings {"$JS.central.API.>": "$JS.hub.API.>"}'}
+    hub = node("hub", with_streams({"A": alias["hub"]}))
+    leaf = node("leaf", accounts(A=alias["leaf"]), hub, has_store=False, js_domain="central")
+    reader = device(leaf, "r", clean=False, **login("a"))
+    reader.subscribe("t/+", 2)
+    assert leaf.upgrade().returncode == 0
     check_all_kinds(device, leaf, reader, "t")
     assert device(hub, "r", clean=False, **login("a")).session_present
 
