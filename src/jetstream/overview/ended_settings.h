@@ -14,7 +14,9 @@
 
 namespace martlet::jetstream {
 
+/// The kinds for a consumer, and for a stream.
 inline constexpr std::string_view kSettingEnded = "setting_ended";
+inline constexpr std::string_view kOffloadEnded = "offload_ended";
 
 /// `consumer` is empty if the metadata is that of the stream.
 inline std::optional<metrics::Diagnosis> DiagnoseEndedSettings(std::string_view account,
@@ -30,7 +32,7 @@ inline std::optional<metrics::Diagnosis> DiagnoseEndedSettings(std::string_view 
       ended.substr(0, kBytesMax), ": an update has replaced its metadata.",
       consumer.empty() ? " New messages stay on the local disk." : "");
   metrics::Diagnosis found = {
-      .kind = kSettingEnded,
+      .kind = consumer.empty() ? kOffloadEnded : kSettingEnded,
       .text = {},
       .fix =
           "Set these keys again, together with martlet.pinned=true, so that the create-or-update "

@@ -13,6 +13,14 @@ namespace {
 
 constexpr std::string_view kOtherStuckKind = "stuck_consumers";
 
+// A later release may know more kinds.
+std::string_view StaticKind(std::string_view kind) {
+  if (kind == kSettingEnded) return kSettingEnded;
+  if (kind == kOffloadEnded) return kOffloadEnded;
+  const auto* const known = std::ranges::find(kStuckKinds, kind);
+  return known != kStuckKinds.end() ? *known : kOtherStuckKind;
+}
+
 void AddStuckOfStream(const Account& account, const Stream& stream, StuckConsumers& found) {
   const auto add_ended = [&](std::string_view consumer, const Metadata& metadata) {
     if (auto ended = DiagnoseEndedSettings(account.name(), stream.name(), consumer, metadata))
@@ -86,12 +94,7 @@ void StuckConsumers::Insert(Named one) {
 }
 
 void StuckConsumers::AppendTo(std::vector<metrics::Diagnosis>& out) const {
-  for (const Named& one : named_) {
-    // A later release may know more kinds.
-    const auto* const known = std::ranges::find(kStuckKinds, one.kind);
-    const std::string_view other = one.kind == kSettingEnded ? kSettingEnded : kOtherStuckKind;
-    out.emplace_back(one.diagnosis).kind = known != kStuckKinds.end() ? *known : other;
-  }
+  for (const Named& one : named_) out.emplace_back(one.diagnosis).kind = StaticKind(one.kind);
   if (unnamed_ == 0) return;
   out.push_back({kOtherStuckKind, metrics::Diagnosis::Severity::kWarning,
                  "Consumers have more such problems: " + std::to_string(unnamed_) + ".",

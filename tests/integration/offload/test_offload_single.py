@@ -211,7 +211,7 @@ def test_a_pin_keeps_the_uploads_and_a_diagnosis_reports_their_end(start, martle
     own, app = start()
 
     def ended():
-        return [one["text"] for one in own.json("/diagz")["diagnoses"] if one["kind"] == "setting_ended"]
+        return [one["text"] for one in own.json("/diagz")["diagnoses"] if one["kind"] == "offload_ended"]
 
     o.offloaded_stream(app)
     app.api("STREAM.UPDATE.S", name="S", subjects=["S.>"])
