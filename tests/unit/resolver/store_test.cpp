@@ -1,6 +1,7 @@
 #include "resolver/store.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <string>
@@ -145,6 +146,86 @@ TEST_F(StoreTest, ADeletionCoversWhatWasIssuedUntilThen) {
   Merge(Token(6));
   Delete(5);
   EXPECT_EQ(Stored(), Token(6));
+}
+
+// Three servers with `hard_delete`, of which each can miss a request.
+class HardDeletion : public StoreTest {
+ protected:
+  HardDeletion() { options.resolver.hard_delete = true; }
+
+  void Use(size_t server) {
+    disks[in_use] = disk;
+    disk = disks[in_use = server];
+    Restart();
+  }
+  void Request(bool deletes) {
+    if (!deletes) {
+      EXPECT_TRUE(Push(token).ok());
+      return;
+    }
+    const std::string proof = Proof(20);
+    EXPECT_TRUE(
+        store->Delete(DecodeDeletion(proof, store->operators(), "", kNow), proof, news).empty());
+  }
+  void Sync(size_t from, size_t to) {
+    Use(from);
+    std::string cursor;
+    const auto lines = store->Pack(cursor, 1 << 20, true, kNow);
+    const std::string hash = store->Hash(kNow);
+    Use(to);
+    if (hash == store->Hash(kNow)) return;
+    for (const std::string& line : lines.value()) store->Merge(line, kNow, news);
+  }
+  void SyncAllFrom(size_t first) {
+    for (size_t at = 0; at < 18; ++at) Sync((first + at / 3) % 3, at % 3);
+  }
+
+  const std::string token = Token(10);
+  std::array<Disk, 3> disks;
+  size_t in_use = 0;
+};
+
+TEST_F(HardDeletion, TheLastRequestWinsWhoeverHasMissedIt) {
+  for (size_t round = 0; round < 12; ++round) {
+    disks = {};
+    disk = {};
+    const size_t requests = 2 + round / 3;  // push, delete, push...
+    for (size_t request = 0; request < requests; ++request) {
+      for (size_t server = 0; server < (request + 1 == requests ? 2U : 3U); ++server) {
+        Use(server);
+        Request(request % 2 == 1);
+      }
+    }
+    SyncAllFrom(round % 3);
+    for (size_t server = 0; server < 3; ++server) {
+      Use(server);
+      EXPECT_EQ(Stored(), requests % 2 == 0 ? "" : token) << round << " " << server;
+    }
+  }
+  EXPECT_TRUE(news.errors.empty());
+}
+
+TEST_F(HardDeletion, ADeletionWinsAgainstAnEarlierPushThatItsServerHasMissed) {
+  for (const size_t server : {0U, 1U}) {
+    Use(server);
+    Request(true);
+    Request(server == 1);
+  }
+  SyncAllFrom(0);
+  Use(0);
+  EXPECT_EQ(Stored(), "");
+}
+
+TEST_F(HardDeletion, AFailedPushAndAMalformedTurnUndoNothing) {
+  Use(0);
+  Request(true);
+  disk.fails_writes = true;
+  EXPECT_FALSE(Push(token).ok());
+  disk.fails_writes = false;
+  for (const char* const turn : {"", "20", "20 -1", "20 1 ", "19 1"})
+    store->Merge("+" + account + "|" + turn, kNow, news);
+  Merge(token);
+  EXPECT_EQ(Stored(), "");
 }
 
 TEST_F(StoreTest, AStartFinishesAnInterruptedDeletion) {

@@ -4,12 +4,14 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <gtest/gtest.h>
 
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
 #include "store/cipher.h"
+#include "store/store_format.h"
 
 namespace martlet::store {
 namespace {
@@ -66,10 +68,10 @@ TEST(StoreKey, ADamagedCopyIsRepairedAndALostKeyIsNotReplaced) {
 }
 
 TEST(StoreKey, CreationAndRotationSurviveEveryCrash) {
-  for (int64_t round = 0; round < 200; ++round) {
+  for (int64_t round = 0; round < 400; ++round) {
     SimulatedDisk disk(static_cast<uint64_t>(round) + 1);
     const auto crash_during = [&](std::string_view key, std::string_view previous) {
-      disk.FailAfter(round % 20);
+      disk.FailAfter(round / 2 % 40);
       (void)StartWith(disk, key, previous, Algorithm::kAes256Gcm);
       disk.Crash();
       disk.Heal();
@@ -79,13 +81,50 @@ TEST(StoreKey, CreationAndRotationSurviveEveryCrash) {
     const std::string sealed = SealedBy(disk);
     crash_during("two", "one");
     ASSERT_TRUE(StartWith(disk, "two", "one", Algorithm::kAes256Gcm).ok()) << round;
+    const std::string newer = SealedBy(disk);
     disk.Crash();
     // Either file alone has the new key and not the old one.
     disk.Remove(round % 2 == 0 ? "keys/store.a" : "keys/store.b");
     ASSERT_FALSE(StartWith(disk, "one").ok()) << round;
     ASSERT_TRUE(StartWith(disk, "two", "", Algorithm::kAes256Gcm).ok()) << round;
-    ASSERT_TRUE(OpensWith(disk, sealed));
+    ASSERT_TRUE(OpensWith(disk, sealed) && OpensWith(disk, newer));
+    ASSERT_TRUE(disk.cipher()->has_older_keys());
+    ASSERT_EQ(ReadFormat(disk), Format::kDataKeys);
   }
+}
+
+TEST(StoreKey, TheOldKeyWithItsFileOpensNothingNew) {
+  SimulatedDisk disk(1);
+  ASSERT_TRUE(StartWith(disk, "0").ok());
+  std::vector<std::string> sealed = {SealedBy(disk)};
+  // More keys than the last byte can number.
+  for (int key = 1; key < 140; ++key) {
+    SimulatedDisk thief(1);
+    ShareKey(disk, thief);
+    ASSERT_EQ(*StartWith(disk, std::to_string(key), std::to_string(key - 1)), KeyChange::kRotated);
+    ASSERT_TRUE(OpensWith(thief, sealed.back()));
+    ASSERT_FALSE(OpensWith(thief, sealed.emplace_back(SealedBy(disk))));
+  }
+  EXPECT_EQ(ReadFormat(disk), Format::kDataKeys);
+  ASSERT_EQ(*StartWith(disk, "139", "138", Algorithm::kAes256Gcm), KeyChange::kNone);
+  SimulatedDisk other(1);
+  ShareKey(disk, other);
+  for (const std::string& one : sealed) EXPECT_TRUE(OpensWith(other, one));
+}
+
+TEST(StoreKey, AKeyFileFromBeforeARotationIsRefused) {
+  SimulatedDisk disk(1);
+  ASSERT_TRUE(StartWith(disk, "one").ok());
+  std::string old;
+  ASSERT_TRUE(Checkpoint(disk, kKeyCheckpoint).Load(old));
+  ASSERT_TRUE(StartWith(disk, "two", "one").ok());
+  disk.set_cipher(nullptr);
+  for (const char* const path : {"keys/store.a", "keys/store.b"}) disk.Remove(path);
+  ASSERT_TRUE(Checkpoint(disk, kKeyCheckpoint).SaveTwice(old));
+  const uint64_t written = disk.written();
+  EXPECT_TRUE(absl::IsFailedPrecondition(StartWith(disk, "one").status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(StartWith(disk, "two", "one").status()));
+  EXPECT_EQ(disk.written(), written);
 }
 
 TEST(StoreKey, DisksShareTheKeyAndNoNonce) {
