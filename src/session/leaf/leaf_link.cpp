@@ -8,6 +8,7 @@
 #include "leaf/domains.h"
 #include "leaf/handshake/roles.h"
 #include "session/account_lookup.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 #include "session/leaf/leaf_handshake.h"
 #include "session/leaf/leaf_records.h"
@@ -366,6 +367,7 @@ bool LeafLink::TakeSeat() {
   }
   if (seat_.Take(context.accounts[account], SeatKind::kLink, client_.id(), room, context.now_ns))
     return true;
+  ReportRefusal(client_, base::Refusal::kAccountConnections);
   ClientAdmission::CloseForFullAccount(client_);
   return false;
 }

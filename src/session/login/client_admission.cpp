@@ -147,7 +147,6 @@ void ClientAdmission::CloseAsUnauthorized(ClientSession& client, CloseReason rea
 }
 
 void ClientAdmission::CloseForFullAccount(ClientSession& client) {
-  ReportRefusal(client, base::Refusal::kAccountConnections);
   client.Log(LogLevel::kError, "maximum account active connections exceeded");
   client.SendError("maximum account active connections exceeded");
   client.Close(CloseReason::kMaximumAccountConnectionsExceeded);

@@ -4,6 +4,7 @@
 #include "auth/jwt.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
 #include "session/login/jwt_login.h"
 #include "session/login/remote_clients.h"
@@ -203,6 +204,7 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
       room = remote->RoomIn(account, SeatKind::kClient, room);
     if (!seat_.Take(accounts[account], SeatKind::kClient, client_.id(), room,
                     client_.context().now_ns)) {
+      ReportRefusal(client_.context(), base::Refusal::kAccountConnections, accounts[account].name);
       return Answer::kFull;
     }
   }

@@ -1,23 +1,30 @@
 """What a server refuses for a lasting reason is in its log and its diagnoses, with a remedy."""
 import contextlib
+import json
 import pathlib
 import re
 import resource
 import socket
+import subprocess
 
 import pytest
 
 from harness import Client, wait_for
-from observed import log_in, wait_for_diagnosis
+from observed import diagnoses, log_in, start_cluster, wait_for_diagnosis
 from replicated import accounts
 from roaming_client import RoamingClient
 from test_diagnoses import run
 
 ROOT = pathlib.Path(__file__).parents[3]
+BODY = b"x" * 60000
 
 
 def config(jetstream="", app="jetstream: enabled", top=""):
     return f'http: 127.0.0.1:-1\njetstream {{ store_dir: "{{dir}}/store"\n{jetstream} }}\n{top}\n' + accounts(app)
+
+
+def publish_until_refused(app):
+    assert ["error" in json.loads(app.request("S.a", BODY).body) for _ in range(30)][-5:] == [True] * 5
 
 
 def expect_report(server, kind, severity="warning"):
@@ -28,6 +35,50 @@ def expect_report(server, kind, severity="warning"):
     return found, server.log().count(line)
 
 
+@pytest.mark.parametrize(("kind", "settings", "stream", "severity"), [
+    ("max_file", {"jetstream": "max_file: 1MB"}, {}, "warning"),
+    ("max_mem", {"jetstream": "max_mem: 1MB"}, {"storage": "memory"}, "warning"),
+    ("account_storage", {"app": "jetstream { max_file: 1MB }"}, {}, "warning"),
+    ("stream_full", {}, {"discard": "new", "max_msgs": 3}, "warning"),
+    ("stream_full", {}, {"discard": "new", "max_bytes": 100000}, "warning"),
+    ("subject_full", {}, {"discard": "new", "max_msgs_per_subject": 1, "discard_new_per_subject": True}, "info"),
+    ("message_size", {}, {"max_msg_size": 10}, "info"),
+])
+def test_refused_messages_are_logged_once_and_diagnosed(server, martlet, kind, settings, stream, severity):
+    one = server(config=config(**settings))
+    with contextlib.closing(RoamingClient([one])) as app:
+        app.add_stream("S", 1, **stream)
+        assert run(martlet, "diagnose", one)[0] == 0
+        publish_until_refused(app)
+    found, lines = expect_report(one, kind, severity)
+    assert lines == 1 and int(re.findall(r"Refusals: (\d+)", found["text"])[0]) >= 5
+    assert run(martlet, "diagnose", one)[0] == (2 if severity == "warning" else 0)
+
+
+def test_a_full_store_is_diagnosed_without_a_publisher_and_until_the_limit_is_raised(server):
+    one = server(config=config("max_file: 1MB"))
+    with contextlib.closing(RoamingClient([one])) as app:
+        app.add_stream("S", 1)
+        publish_until_refused(app)
+        one.reload(config("max_file: 1MB"))
+        assert "Refusals" not in diagnoses(one, "max_file")[0]["text"]
+        one.reload(config("max_file: 10MB"))
+        assert not diagnoses(one, "max_file")
+        app.put("S.a")
+
+
+def test_a_full_disk_is_told_from_max_file(server, server_command, tmp_path):
+    mounted = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=32m none "$0" && exec "$@"', str(tmp_path)]
+    if subprocess.run([*mounted, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("mounting needs root")
+    one = server(command=mounted + server_command, config=config("max_file: 1GB").replace("{dir}", str(tmp_path)))
+    with contextlib.closing(RoamingClient([one])) as app:
+        app.add_stream("S", 1)
+        wait_for(lambda: "error" in app.try_put("S.a", BODY * 8), "the disk is full")
+    expect_report(one, "disk_full")
+    assert not diagnoses(one, "max_file")
+
+
 def test_a_mirror_that_cannot_store_is_reported(server):
     one = server(config=config())
     with contextlib.closing(RoamingClient([one])) as app:
@@ -36,6 +87,16 @@ def test_a_mirror_that_cannot_store_is_reported(server):
         app.put("S.a")
         app.put("S.a")
     assert expect_report(one, "stream_full")[0]["stream"] == "M"
+
+
+def test_the_leader_of_a_replicated_stream_reports_for_a_client_of_another_member(server_command):
+    cluster = start_cluster(server_command)
+    try:
+        cluster.app.add_stream("S", discard="new", max_msgs=1)
+        publish_until_refused(cluster.client(cluster.followers("S")[0]))
+        wait_for(lambda: any(diagnoses(one, "stream_full") for one in cluster.members), "the diagnosis")
+    finally:
+        cluster.stop()
 
 
 @pytest.mark.parametrize(("kind", "limits", "second"), [
@@ -55,6 +116,19 @@ def test_refused_consumers(server):
         app.add_consumer("S", "a")
         assert "error" in app.try_api("CONSUMER.CREATE.S.b", stream_name="S", config={"durable_name": "b"})
     expect_report(one, "max_consumers")
+
+
+@pytest.mark.parametrize(("kind", "settings"), [
+    ("max_connections", {"top": "max_connections: 1"}),
+    ("account_connections", {"app": "limits { max_connections: 1 }"})])
+def test_refused_clients(server, kind, settings):
+    one = server(config=config(**settings))
+    with log_in(one), Client(one.port, greet=False) as second:
+        if kind == "account_connections":
+            second.send(b'CONNECT {"user":"app","pass":"app"}\r\n')
+        second.until(b"connections exceeded")
+    found, _ = expect_report(one, kind)
+    assert found.get("account") == ("APP" if kind == "account_connections" else None)
 
 
 def test_refused_subscriptions(server):
