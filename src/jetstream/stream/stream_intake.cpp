@@ -8,6 +8,7 @@
 
 #include "jetstream/advisory.h"
 #include "jetstream/headers.h"
+#include "jetstream/overview/refusal_report.h"
 #include "jetstream/stream/counter.h"
 #include "jetstream/stream/stream.h"
 #include "json/reader.h"
@@ -260,6 +261,7 @@ void StreamIntake::Acknowledge(std::string_view reply, uint64_t sequence, std::s
 }
 
 void StreamIntake::Refuse(std::string_view reply, const ApiError& error) {
+  ReportRefusedMessage(stream_, error);
   std::string body;
   json::Writer json(body);
   json.BeginObject();
