@@ -13,6 +13,18 @@
 #include "store/subject_filter.h"
 
 namespace martlet::jetstream {
+namespace {
+
+// Null: that server can have a replica. Otherwise it could not read the stream, and an earlier
+// release would drop the list of objects or their keys.
+const char* LackForOffloaded(const OffloadState& offload, const ServerRecord& server) {
+  if (!server.has_offload) return "lacks the block jetstream.offload";
+  return offload.folder().has_object_keys && !server.has_object_keys
+             ? "needs an upgrade to read the keys of its objects"
+             : nullptr;
+}
+
+}  // namespace
 
 void CopySender::OnRequest(ServerId from, const note::CopyRequest& request) {
   if (!replica_.group().is_leader() || raft::ServerOf(request.member) != from) return;
@@ -38,14 +50,15 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   static_assert(CopyPace::kBytesMax > CommitWindow::kBytesMax);
   constexpr uint64_t kRetainMs = 10'000;
   if (!replica_.group().applied().members.Has(request.member)) return true;
-  // It could not read the stream, and an earlier release would drop the list of objects.
-  if (const note::Status* const status = cluster_.servers().StatusOf(to);
-      !replica_.store().offload().empty() && (status == nullptr || !status->server.has_offload)) {
-    if (status != nullptr)
-      cluster_.syncs().ReportOnce(
-          replica_.key(), "JetStream cannot copy '" + replica_.key().Label() + "' to " +
-                              status->server.name + ", which lacks the block jetstream.offload");
-    return true;
+  if (!replica_.store().offload().empty()) {
+    const note::Status* const status = cluster_.servers().StatusOf(to);
+    if (status == nullptr) return true;
+    if (const char* const lack = LackForOffloaded(replica_.store().offload(), status->server)) {
+      cluster_.syncs().ReportOnce(replica_.key(), "JetStream cannot copy '" +
+                                                      replica_.key().Label() + "' to " +
+                                                      status->server.name + ", which " + lack);
+      return true;
+    }
   }
   const uint64_t bytes = std::min(request.bytes, CopyPace::kBytesMax);
   const store::MessageLog& log = *replica_.store().log();

@@ -50,7 +50,10 @@ void ReplicaStore::SetRest(StreamRecord record) {
   config_.name = context_.name;
   created_ns_ = record.created_ns;
   offload_ = OffloadState(std::move(record.offload));
-  if (!offload_.empty()) StreamOffload::Of(context_);
+  if (!offload_.empty()) {
+    StreamOffload::Of(context_);
+    context_.engine.offload->ExpectFolder(offload_.folder());
+  }
   head_ = std::move(record.replica).value_or(ReplicaRecord());
   consumers_.clear();
   changed_consumers_.reset();
