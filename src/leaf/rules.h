@@ -30,8 +30,6 @@ class Rules {
     return Sends(subject) &&
            (unsent_groups_ == nullptr || !unsent_groups_->DeniesReceive(subject, queue));
   }
-  /// Whether a denial stops it, whatever the allow list says.
-  bool DeniesSending(std::string_view subject) const { return Matches(sends_.deny, subject); }
   /// A message may come from it, not counting permitted responses.
   bool Takes(std::string_view subject) const {
     return (takes_ordinary_ && subject.front() != '$') || TakesChecked(subject);
