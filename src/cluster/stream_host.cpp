@@ -318,6 +318,8 @@ std::string StreamHost::WaitingReason() const {
 
 void StreamHost::LogWaiting() {
   std::string reason = WaitingReason();
+  // The next absence of the holder is logged too.
+  if (reason.empty() && role_ != Role::kUndecided) logged_obstacle_.clear();
   if (reason.empty() || reason == logged_obstacle_) {
     logs_at_ms_ = UINT64_MAX;
     return;
