@@ -165,3 +165,21 @@ def test_a_session_moves_over_a_link(nodes, reference_command, server_command, r
         wait_for(lambda: "error" not in client.ask("$JS.hub.API.INFO"), "the hub's JetStream")
     here, there = (hub, leaf) if first == "hub" else (leaf, hub)
     resume_session(there, hub, leave_session(here, hub), may_repeat=True)
+
+
+@pytest.mark.parametrize("role", ["hub", "leaf"])
+def test_a_denied_topic_is_withheld_from_the_devices_of_the_reference(nodes, reference_command, server_command, role):
+    """`role` is Martlet's. With one message in flight, a withheld one that stayed pending would stop the rest."""
+    commands = {"hub": reference_command, "leaf": reference_command, role: server_command}
+    hub = nodes.hub(command=commands["hub"], top=settings("hub"))
+    rule = "deny_imports" if role == "hub" else "deny_exports"
+    leaf = nodes.leaf(hub, command=commands["leaf"], user="open", more=f"account: APP, {rule}: t.secret",
+                      top=settings(store="", mqtt="ack_wait: 1h, max_ack_pending: 1, js_domain: hub"))
+    with streams_of(leaf) as client:
+        wait_for(lambda: "error" not in client.ask("$JS.hub.API.INFO"), "the hub's JetStream")
+    near, far = (hub, leaf) if role == "hub" else (leaf, hub)
+    with connect(far, "reader") as reader, connect(near) as writer:
+        reader.subscribe("t/+", 1)
+        for topic in ("t/secret", "t/secret", "t/open"):
+            writer.publish(topic, qos=1, retain=True)
+        assert reader.message().topic == "t/open"

@@ -191,6 +191,18 @@ TEST_F(GatewayTest, ClustersWithTheSameMarkKeepTheLongForm) {
   EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.0 0\r\n\r\n");
 }
 
+TEST(AckMark, ASideOfALinkIsNeverTakenForACluster) {
+  for (int number = 0; number < 1000; ++number) {
+    const std::string name = std::to_string(number);
+    EXPECT_TRUE(subject::IsMarkOfCluster(subject::AckMarkOfDomain(name)));
+    EXPECT_FALSE(subject::IsMarkOfCluster(subject::AckMarkOfSide(name)));
+    std::string marked;
+    subject::AppendMarkedAck({.rest = "S.c.1.2.3.4.5"}, subject::AckMarkOfSide(name), marked);
+    EXPECT_TRUE(marked.starts_with("$JS.ACK.S.c.0") && marked.find(".3.") != marked.npos &&
+                marked.ends_with(".5"));
+  }
+}
+
 TEST(AckMark, ItChangesNoNumber) {
   constexpr subject::AckMark kMark = 1U | 3U << 5U | 1U << 10U | 2U << 20U;
   std::string marked, plain;
