@@ -307,7 +307,8 @@ std::string OwnerCheck::Explain() const {
   }
   if (phase() != StorePhase::kRefused && !moved_) {
     return text +
-           "Stop that server, or start this one with a name of its own and an empty store_dir";
+           "Stop that server, or start this one with a name of its own and an empty store_dir, "
+           "which gives up what only this copy has";
   }
   return text +
          "If the other servers have its streams, start this one with an empty store_dir, and with "

@@ -44,7 +44,8 @@ std::string AmongMembers(const std::string& name, const StoreNotice& own, const 
     if (other.cluster() != 0 && other.cluster() != cluster) return TwoClusters(member, other.name);
     if (other.cluster() != 0 && other.notice->store == own.store) {
       return Both(name, other.name) +
-             " have copies of one store. Start one of them with an empty store_dir";
+             " have copies of one store. Start one of them with an empty store_dir, which gives up "
+             "what only its copy has";
     }
     const bool joins =
         other.kind == Neighbour::Kind::kStore && (!other.notice || other.notice->replicates);
