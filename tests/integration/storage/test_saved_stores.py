@@ -47,6 +47,28 @@ FORMATS = {
     "aa6dd9c8-queues-stopped": 7,
     "aa6dd9c8-queues-killed": 7,
     "aa6dd9c8-cluster-queues-killed": 7,
+    "02657c40-plain-stopped": 1,
+    "02657c40-plain-killed": 1,
+    "02657c40-changes-killed": 2,
+    "02657c40-journals-killed": 3,
+    "02657c40-compressed-stopped": 4,
+    "02657c40-compressed-killed": 4,
+    "02657c40-chacha-stopped": 4,
+    "02657c40-chacha-killed": 4,
+    "02657c40-aes-stopped": 4,
+    "02657c40-aes-killed": 4,
+    "02657c40-cluster-stopped": 5,
+    "02657c40-cluster-killed": 5,
+    "02657c40-cluster-encrypted-killed": 5,
+    "02657c40-cluster-shards-killed": 6,
+    "02657c40-queues-stopped": 7,
+    "02657c40-queues-killed": 7,
+    "02657c40-cluster-queues-killed": 7,
+    "02657c40-cluster-parallel-killed": 8,
+    "02657c40-offloaded-stopped": 9,
+    "02657c40-offloaded-killed": 9,
+    "02657c40-rotated-stopped": 4,
+    "02657c40-rotated-killed": 4,
 }
 # These killed stores are also opened as a power cut would have left them.
 POWER_CUTS = re.compile(r"(e3d9b6d|journals|chacha|queues|cluster.*)-killed")
@@ -215,9 +237,7 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
             check_queue(cluster.members[0].port)
 
 
-@pytest.mark.parametrize(("kind", "ending", "number"), [
-    ("cluster-parallel", "killed", 8), ("offloaded", "stopped", 9), ("offloaded", "killed", 9),
-    ("rotated", "killed", 10)])
+@pytest.mark.parametrize(("kind", "ending", "number"), [("rotated", "killed", 10)])
 def test_formats_that_no_release_has_saved_yet(server, server_command, tmp_path, monkeypatch, kind, ending, number):
     name, root = f"next-{kind}-{ending}", tmp_path / "opened"
     save_store.save(server_command[0], save_store.KINDS[kind], ending, tmp_path / f"{name}.tar.xz")
