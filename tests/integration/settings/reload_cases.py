@@ -51,6 +51,8 @@ BLOCKS = {
     "mqtt": JETSTREAM + "\nmqtt {host: 127.0.0.1, port: -1\n%s}",
     "unix_socket": 'unix_socket {path: "{dir}/a.sock"\n%s}',
     "jetstream": 'jetstream {store_dir: "{dir}"\n%s}',
+    "jetstream.confirm_stores only":
+        'server_name: a\ncluster {name: c, listen: 127.0.0.1:-1}\njetstream {store_dir: "{dir}"\n%s}',
     "jetstream.parallel_writes only":
         'server_name: a\ncluster {name: c, listen: 127.0.0.1:-1}\njetstream {store_dir: "{dir}"\n%s}',
     "jetstream.offload": 'jetstream {store_dir: "{dir}", offload {url: "s3://a"\n%s}}',
@@ -375,6 +377,7 @@ CASES = {
         "unique_tag": (None, "az", "JetStreamUniqueTag"),
         "replica_reads": (None, True, p.varz("jetstream", "config", "replica_reads")),
         "parallel_writes": (None, True, p.varz("jetstream", "config", "parallel_writes")),
+        "confirm_stores": (None, True, "JetStreamConfirmStores"),
         "offload": (None, '{url: "file://{dir}"}', "JetStreamOffload"),
         "max_outstanding_catchup": "1MB",
         "max_buffered_size": "1MB",
