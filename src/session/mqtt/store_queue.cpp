@@ -6,6 +6,7 @@
 #include <absl/container/flat_hash_set.h>
 
 #include "base/go_text.h"
+#include "delivery/route_exports.h"
 #include "mqtt/write_order.h"
 #include "session/mqtt/copy_interest.h"
 #include "session/mqtt/copy_scope.h"
@@ -50,6 +51,20 @@ bool IsForImporter(const StoreQueue::Write& write) {
   return write.kind == StoreQueue::Kind::kImported && !write.is_spooled;
 }
 
+// Unlike a limit of the account or the stream, this is nobody's decision to do without the message.
+bool IsFaultOfServer(const mqtt::ApiReply& reply) {
+  constexpr mqtt::ApiError kInsufficientResources{10023};
+  return reply.is_disk_error() || reply.error == kInsufficientResources;
+}
+
+// The scope of such a copy is the server that stores it, and any member passes on what is spooled.
+bool IsUnderRuleOfRoutes(const StoreQueue::Write& copy, const Options& options) {
+  if (options.cluster.port == 0 || !copy.subject.starts_with(mqtt::kMessagePrefix)) return false;
+  const auto topic = std::string_view(copy.subject).substr(mqtt::kMessagePrefix.size());
+  return delivery::IsDeniedBy(options.cluster.exports, topic) ||
+         delivery::IsDeniedBy(options.cluster.import, topic);
+}
+
 bool IsStored(const StoreQueue::Write& write, const mqtt::ApiReply& reply) {
   return reply.ok() || (write.kind == StoreQueue::Kind::kDelete &&
                         reply.description.find("found") != std::string::npos);
@@ -67,7 +82,8 @@ bool StoreQueue::is_stalled() const {
 uint64_t StoreQueue::waited_ms() const { return account_.context().timers.now() - progress_ms_; }
 
 ImportSpool* StoreQueue::SpoolFor(const Write& write) const {
-  if (write.source.empty() || account_.streams().state() == StreamSetup::State::kFailed)
+  if (write.source.empty() || account_.streams().state() == StreamSetup::State::kFailed ||
+      IsUnderRuleOfRoutes(write, *account_.context().options))
     return nullptr;
   return &account_.service().SpoolOf(account_.id());
 }
@@ -277,6 +293,8 @@ void StoreQueue::OnReply(uint64_t number, MqttAccount& from, const BusMessage& m
     id = reply.stream_id != 0 ? reply.stream_id : std::max(id, mqtt::WriteTag::kNoStream);
   }
   if (reply.is_temporary) return write.kind == Kind::kImported ? void() : Block();
+  // Its publisher has the ack already, so the timer repeats it.
+  if (is_backlog_ && IsFaultOfServer(reply)) return;
   if (write.kind == Kind::kHold && OnHoldReply(write, reply)) return;
   if (IsStored(write, reply)) {
     write.is_done = true;

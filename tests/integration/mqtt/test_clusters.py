@@ -249,6 +249,23 @@ def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device, eve
     wait_for(lambda: exporter.api("STREAM.INFO.$MQTT_qos2in")["state"]["messages"] == 0, "the copies are removed")
 
 
+def test_a_late_copy_under_a_rule_of_the_routes_stays_on_its_server(cluster, device):
+    three = cluster("js_api_timeout: 1s", IMPORTING, route_keys="permissions { export { deny: t.x } }\n")
+    three.app.api("STREAM.CREATE.$MQTT_msgs", name="$MQTT_msgs", subjects=["$MQTT.msgs.>"], retention="interest")
+    holder = three.leader("$MQTT_msgs")
+    near = three.others(holder)[0]
+    absent = device(near, "absent", clean=False, **APP)
+    absent.subscribe("t/+", 1)
+    absent.disconnect()
+    writer = device(near, "w", clean=False, user="other", password="other")
+    holder.retire()
+    writer.publish("t/x", b"confined", 1)
+    # Any member would pass on an entry there, as a message of its own side.
+    assert three.client(near, user="other").api("STREAM.INFO.$MQTT_qos2in")["state"]["last_seq"] == 0
+    three.revive()
+    assert device(near, "absent", clean=False, **APP).message().payload == b"confined"
+
+
 @pytest.mark.parametrize("rule", ["import", "export"])
 def test_the_denials_of_routes_cover_stored_copies(cluster, device, rule):
     three = cluster(route_keys=f"permissions {{ {rule} {{ deny: t.secret }} }}\n")
