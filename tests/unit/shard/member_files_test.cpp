@@ -10,6 +10,7 @@
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
 #include "store/confirmation.h"
+#include "store/file_disk.h"
 #include "store/store_format.h"
 
 namespace martlet::shard {
@@ -31,9 +32,6 @@ class MemberFilesTest : public testing::Test {
 
   cluster::Ownership Claim(const Claimant& claimant) {
     return *ClaimStore(disk_, "root", record_, claimant);
-  }
-  void Confirm(const store::Confirmation& confirmation) {
-    ASSERT_NE(disk_.Open(confirmation.FileName(), store::Disk::Mode::kNew), nullptr);
   }
 
   cluster::StoreRecord record_ = {.store = 1, .cluster = 2};
@@ -88,7 +86,22 @@ TEST_F(MemberFilesTest, AnOutdatedStoreIsChosenByRemovingItsOwnerFile) {
   EXPECT_TRUE(claim().record.chosen) << "also after a crash before its first incarnation";
 }
 
-TEST_F(MemberFilesTest, AConfirmationCountsForOneStartWithinAnHour) {
+/// On real files, because a confirmation is found by listing the store's own directory.
+class ConfirmedStoreTest : public testing::Test {
+ protected:
+  cluster::Ownership Claim(const Claimant& claimant) {
+    return *ClaimStore(*disk_, "root", record_, claimant);
+  }
+  void Confirm(const store::Confirmation& confirmation) {
+    ASSERT_NE(disk_->Open(confirmation.FileName(), store::Disk::Mode::kNew), nullptr);
+  }
+
+  cluster::StoreRecord record_ = {.store = 1, .cluster = 2};
+  base::LogDirectory directory_;
+  const std::unique_ptr<store::FileDisk> disk_ = *store::FileDisk::Open(directory_ / "store");
+};
+
+TEST_F(ConfirmedStoreTest, AConfirmationCountsForOneStartWithinAnHour) {
   Claim({.server_name = "a"});
   Claimant renamed = {.server_name = "b", .confirms_stores = true, .now_seconds = 10'000};
   Confirm({.unix_seconds = 10'000 - 3601});
@@ -106,7 +119,7 @@ TEST_F(MemberFilesTest, AConfirmationCountsForOneStartWithinAnHour) {
   EXPECT_FALSE(later.is_confirmed);
 }
 
-TEST_F(MemberFilesTest, AStoreThatStayedInItsPlaceIsConfirmedButNotChosen) {
+TEST_F(ConfirmedStoreTest, AStoreThatStayedInItsPlaceIsConfirmedButNotChosen) {
   Claim({.server_name = "a"});
   Confirm({});
   const cluster::Ownership confirmed = Claim({.server_name = "a"});
@@ -114,18 +127,17 @@ TEST_F(MemberFilesTest, AStoreThatStayedInItsPlaceIsConfirmedButNotChosen) {
   EXPECT_FALSE(confirmed.record.chosen);
 }
 
-TEST_F(MemberFilesTest, OnlyAConfirmationWithoutMissingServersEndsAGrantAndAWaitForTheHolder) {
+TEST_F(ConfirmedStoreTest, OnlyAConfirmationWithoutMissingServersEndsAGrantAndAWaitForTheHolder) {
   record_ = {.store = 1, .grant = {2, 3}, .candidate_name = "b"};
-  ASSERT_TRUE(Save(record_));
-  files_.RememberHolder("b");
-  files_.Work();
+  ASSERT_TRUE(store::Checkpoint(*disk_, kMemberRecord).SaveTwice(EncodeStoreRecord(record_)));
+  ASSERT_TRUE(store::Checkpoint(*disk_, kElsewhere).Save("b", true));
   for (const bool skips_missing : {false, true}) {
     Confirm({.skips_missing = skips_missing});
     Claim({.server_name = "a"});
     EXPECT_EQ(record_.store, skips_missing ? 0U : 1U);
-    EXPECT_EQ(*ReadStoreRecord(disk_, "root"), record_);
+    EXPECT_EQ(*ReadStoreRecord(*disk_, "root"), record_);
     std::string holder;
-    EXPECT_EQ(store::Checkpoint(disk_, kElsewhere).Load(holder), !skips_missing);
+    EXPECT_EQ(store::Checkpoint(*disk_, kElsewhere).Load(holder), !skips_missing);
   }
 }
 
