@@ -54,8 +54,12 @@ class ImportSpool::Drain final : private StoreQueue::Host {
 
   void Wake() {
     has_news_ = true;
-    if (!is_active()) Begin();
+    if (is_active()) return;
+    Rewind();
+    Begin();
   }
+  /// The next batch looks again at the entries that no import has explained.
+  void Rewind() { rewinds_ = true; }
 
  private:
   enum class Step : uint8_t { kIdle, kReading, kStoring, kRemoving };
@@ -69,10 +73,11 @@ class ImportSpool::Drain final : private StoreQueue::Host {
   void Begin(uint64_t delay_ms = 0) {
     step_ = Step::kReading;
     prefix_ = spool_.PrefixOf(importer_.id());
-    last_sequence_ = 0;
-    batch_ = 0;
+    if (std::exchange(rewinds_, false)) last_stray_ = 0;
+    last_sequence_ = last_stray_;
+    batch_.clear();
     has_news_ = false;
-    ApiRequest request = spool_.ReadRequest(prefix_, 1);
+    ApiRequest request = spool_.ReadRequest(prefix_, last_sequence_ + 1);
     request.delay_ms = delay_ms;
     Send(std::move(request), &Drain::OnRead);
   }
@@ -82,26 +87,33 @@ class ImportSpool::Drain final : private StoreQueue::Host {
     std::optional<mqtt::StoredMessage> entry = mqtt::ReadStoredMessage(reply.body);
     if (entry && entry->sequence > last_sequence_) {
       last_sequence_ = entry->sequence;
-      last_subject_ = entry->subject;
-      Store(*std::move(entry));
-      if (++batch_ < kBatchMax && !writes_.is_full())
+      Take(*std::move(entry));
+      if (batch_.size() < kBatchMax && !writes_.is_full())
         return Send(spool_.ReadRequest(prefix_, last_sequence_ + 1), &Drain::OnRead);
     }
-    if (batch_ != 0) {
+    if (!batch_.empty()) {
       step_ = Step::kStoring;
       return OnStoreProgress();
     }
     if (reply.error != mqtt::ApiError::kNoMessageFound) return Begin(mqtt_limits::kRetryMs);
-    if (has_news_) return Begin();
+    // In a stream that was made anew, the news may lie before the last stray.
+    if (has_news_) Rewind();
+    if (rewinds_) return Begin();
     step_ = Step::kIdle;
     importer_.service().OnBacklogEmpty(importer_.id());
   }
 
-  void Store(mqtt::StoredMessage entry) {
+  void Take(mqtt::StoredMessage entry) {
     std::vector<Importers::Copy> copies = CopiesOfEntry(spool_.account_, entry.headers);
     std::erase_if(copies,
                   [this](const Importers::Copy& one) { return one.account != importer_.id(); });
-    if (copies.empty()) return Drop(1, "it no longer imports them");
+    // The server that has stored it may know of an import that has not reached this one yet.
+    if (copies.empty()) {
+      last_stray_ = entry.sequence;
+      spool_.has_strays_ = true;
+      return;
+    }
+    batch_.push_back(entry.subject);
     const std::string_view target = mqtt::LastHeader(entry.headers, kSpoolTargetHeader);
     // A weighted mapping draws anew, and an import may have changed.
     const auto same = std::ranges::find_if(
@@ -114,18 +126,26 @@ class ImportSpool::Drain final : private StoreQueue::Host {
                  .body = std::move(entry.body)});
   }
 
-  void Drop(uint64_t count, std::string_view why) {
-    importer_.context().stats.mqtt_store_failures.Add(count);
-    importer_.LogRarely("Imported MQTT messages for account " + base::GoQuote(importer_.name()) +
-                        " are dropped: " + std::string(why));
-  }
-
   void OnStoreProgress() override {
     if (writes_.is_stalled()) return LookUpImporter();
     lookup_.reset();
     if (!writes_.empty() || step_ != Step::kStoring) return;
     step_ = Step::kRemoving;
-    Send(spool_.ReadRequest(prefix_, last_sequence_), &Drain::OnLastRead);
+    Remove(0);
+  }
+
+  // A range would include the strays. Each entry has a subject of its own.
+  void Remove(uint64_t delay_ms) {
+    const bool is_range = last_stray_ == 0;
+    ApiRequest request = is_range ? spool_.ReadRequest(prefix_, last_sequence_)
+                                  : PurgeRequest(mqtt::PurgeBody(batch_.back()));
+    request.delay_ms = delay_ms;
+    Send(std::move(request), is_range ? &Drain::OnLastRead : &Drain::OnRemoved);
+  }
+
+  ApiRequest PurgeRequest(std::string body) const {
+    return {.subject = spool_.account_.ApiSubject("STREAM.PURGE", mqtt::kHeldStream),
+            .body = std::move(body)};
   }
 
   // An account without the stream has no session that could miss them.
@@ -144,27 +164,23 @@ class ImportSpool::Drain final : private StoreQueue::Host {
   // In a stream that was made anew meanwhile, these sequences belong to other entries.
   void OnLastRead(const mqtt::ApiReply& reply) {
     if (!reply.ok() && reply.error != mqtt::ApiError::kNoMessageFound)
-      return Send(Later(spool_.ReadRequest(prefix_, last_sequence_)), &Drain::OnLastRead);
+      return Remove(mqtt_limits::kRetryMs);
     const std::optional<mqtt::StoredMessage> entry = mqtt::ReadStoredMessage(reply.body);
-    if (!entry || entry->sequence != last_sequence_ || entry->subject != last_subject_)
+    if (!entry || entry->sequence != last_sequence_ || entry->subject != batch_.back())
       return Begin();
-    Send({.subject = spool_.account_.ApiSubject("STREAM.PURGE", mqtt::kHeldStream),
-          .body = mqtt::PurgeBeforeBody(prefix_ + ">", last_sequence_ + 1)},
-         &Drain::OnRemoved);
+    Send(PurgeRequest(mqtt::PurgeBeforeBody(prefix_ + ">", last_sequence_ + 1)), &Drain::OnRemoved);
   }
 
   // Storing the batch again would repeat it once its ids are forgotten.
   void OnRemoved(const mqtt::ApiReply& reply) {
-    if (reply.ok()) return Begin();
+    if (reply.ok()) {
+      batch_.pop_back();
+      return last_stray_ == 0 || batch_.empty() ? Begin() : Remove(0);
+    }
     spool_.account_.LogRarely("Unable to remove imported MQTT messages from " +
                               std::string(mqtt::kHeldStream) + " of account " +
                               base::GoQuote(spool_.account_.name()) + ": " + reply.description);
-    Send(Later(spool_.ReadRequest(prefix_, last_sequence_)), &Drain::OnLastRead);
-  }
-
-  static ApiRequest Later(ApiRequest request) {
-    request.delay_ms = mqtt_limits::kRetryMs;
-    return request;
+    Remove(mqtt_limits::kRetryMs);
   }
 
   void OnAckDue(StoreQueue::Write& /*write*/) override {}
@@ -176,9 +192,10 @@ class ImportSpool::Drain final : private StoreQueue::Host {
   Step step_ = Step::kIdle;
   bool has_news_ = false;  // an entry may have been stored behind the read that is under way
   std::string prefix_;
-  size_t batch_ = 0;
-  uint64_t last_sequence_ = 0;  // of the batch
-  std::string last_subject_;
+  bool rewinds_ = false;
+  std::vector<std::string> batch_;  // the subjects of its entries
+  uint64_t last_sequence_ = 0;      // that was read
+  uint64_t last_stray_ = 0;         // all entries before it are strays too, or in the batch
   StoreQueue writes_;
   ApiClient::Pending call_, lookup_;
 };
@@ -274,6 +291,7 @@ void ImportSpool::Scan() {
 
 void ImportSpool::OnAccountsChanged() {
   if (!std::exchange(has_strays_, false)) return;
+  for (const auto& [importer, drain] : drains_) drain->Rewind();
   scan_.reset();
   scanned_ = 0;
   ScanFrom(1);

@@ -249,6 +249,70 @@ def test_an_importer_without_a_leader_gets_its_copies_later(cluster, device, eve
     wait_for(lambda: exporter.api("STREAM.INFO.$MQTT_qos2in")["state"]["messages"] == 0, "the copies are removed")
 
 
+def with_waiting_copies(cluster, device, tenants, topics):
+    """A cluster in which a copy for each topic waits, because the only server with the importer's stream is down."""
+    three = cluster("js_api_timeout: 1s", tenants)
+    three.app.api("STREAM.CREATE.$MQTT_msgs", name="$MQTT_msgs", subjects=["$MQTT.msgs.>"], retention="interest")
+    holder = three.leader("$MQTT_msgs")
+    near = three.others(holder)[0]
+    absent = device(near, "absent", clean=False, **APP)
+    absent.subscribe("+/x", 1)
+    absent.publish("earlier/x", b"earlier", 1)
+    absent.message()
+    absent.disconnect()
+    writer = device(near, "w", clean=False, user="other", password="other")
+    holder.retire()
+    for topic in topics:
+        writer.publish(topic, topic.encode(), 1)
+    writer.disconnect()
+    near.wait_for_log("wait in $MQTT_qos2in")
+    return three, holder, near
+
+
+def config_of(member):
+    with open(member.config_path, encoding="utf-8") as file:
+        return file.read()
+
+
+def next_after_earlier(reader):
+    """The first message may come again if its ack was on its way to the server that stopped."""
+    payload = reader.message().payload
+    return reader.message().payload if payload == b"earlier" else payload
+
+
+def test_waiting_copies_outlast_an_importers_server_without_room(cluster, device):
+    three, holder, near = with_waiting_copies(cluster, device, IMPORTING, ["t/x"])
+    config = config_of(holder)
+    holder.configure(config.replace("max_file: 1GB", "max_file: 1"))
+    holder.start()
+    holder.wait_for_log("have reached jetstream.max_file")
+    holder.reload(config)
+    three.wait_until_healthy()
+    assert next_after_earlier(device(near, "absent", clean=False, **APP)) == b"t/x"
+
+
+def test_a_member_that_lacks_an_import_leaves_its_waiting_copies(cluster, device):
+    later = '{service: {account: APP, subject: "u.*"}}, '
+    tenants = IMPORTING.replace("exports: [", 'exports: [{service: "u.*"}, ')
+    tenants = tenants.replace("imports: [", "imports: [" + later)
+    three, _, near = with_waiting_copies(cluster, device, tenants, ["u/x", "t/x"])
+    configs = {member: config_of(member) for member in three.members}
+    for member in three.running():
+        member.end()
+    for member, config in configs.items():
+        member.configure(config.replace(later, ""))
+    three.revive()
+    reader = device(near, "absent", clean=False, **APP)
+    assert next_after_earlier(reader) == b"t/x"
+    exporter = three.client(near, user="other")
+    wait_for(lambda: exporter.count("$MQTT_qos2in") < 2, "the removal of what was passed on")
+    assert exporter.count("$MQTT_qos2in") == 1
+    for member, config in configs.items():
+        member.reload(config)
+    assert reader.message().payload == b"u/x"
+    exporter.wait_for_count("$MQTT_qos2in", 0)
+
+
 def test_a_late_copy_under_a_rule_of_the_routes_stays_on_its_server(cluster, device):
     three = cluster("js_api_timeout: 1s", IMPORTING, route_keys="permissions { export { deny: t.x } }\n")
     three.app.api("STREAM.CREATE.$MQTT_msgs", name="$MQTT_msgs", subjects=["$MQTT.msgs.>"], retention="interest")
