@@ -49,4 +49,5 @@ shard_cold_sources = files(
   'stream/account_hints.cpp',
   'stream/drop_report.cpp',
   'stream/member_files.cpp',
-  'stream/open_store.cpp')
+  'stream/open_store.cpp',
+  'stream/store_claim.cpp')

@@ -19,24 +19,18 @@ namespace martlet::shard {
 inline constexpr const char* kElsewhere = "elsewhere";
 /// The checkpoint with the cluster::StoreRecord.
 inline constexpr const char* kMemberRecord = "member";
+/// The checkpoint with the cluster::IncarnationRecord.
+inline constexpr const char* kIncarnations = "incarnations";
+/// The file with the cluster::StoreOwner, and that of a moved store until it is served.
+inline constexpr const char* kOwnerFile = "owner";
+inline constexpr const char* kNextOwnerFile = "owner.new";
 
 /// Returns an empty record if there is none. What it returns is durable. `root` is for errors.
 absl::StatusOr<cluster::StoreRecord> ReadStoreRecord(store::Disk& disk, const std::string& root);
 
-/// The server that starts on a store. A value.
-struct Claimant {
-  std::string server_name = {};
-  bool is_upgrade = false;
-  bool confirms_stores = false;
-  int64_t now_seconds = 0;  // since 1970
-};
-
-/// Reads the incarnations, and compares the file `owner` with this server. That file then names
-/// this server, unless the store has moved: then the next MemberFiles::Save() records it. An
-/// operator's confirmation is applied and used up, which may change `record`.
-absl::StatusOr<cluster::Ownership> ClaimStore(store::Disk& disk, const std::string& root,
-                                              cluster::StoreRecord& record,
-                                              const Claimant& claimant);
+/// Makes a kNextOwnerFile, if there is one, the owner file.
+bool ConfirmNextOwner(store::Disk& disk);
+bool WriteIncarnations(store::Disk& disk, const cluster::IncarnationRecord& record);
 
 /// Writes those checkpoints on fibers of its own, in the order of the calls.
 ///

@@ -11,6 +11,7 @@
 #include "jetstream/stream/stream_files.h"
 #include "raft/node.h"
 #include "shard/stream/member_files.h"
+#include "shard/stream/store_claim.h"
 #include "store/checkpoint.h"
 #include "store/foreign_files.h"
 #include "store/journal.h"

@@ -7,6 +7,7 @@
 
 #include "log_directory.h"
 #include "shard/stream/open_store.h"
+#include "shard/stream/store_claim.h"
 #include "simulated_disk.h"
 #include "store/checkpoint.h"
 #include "store/confirmation.h"
