@@ -30,12 +30,12 @@ def made(pieces):
 
 def hear_end(client):
     """Reads what comes until the server has done everything."""
-    tail = b""
-    while not tail.endswith(b"END\r\n"):
+    recent = b""
+    while b"END\r\n" not in recent:  # the server's PING can follow it
         data = client.sock.recv(1 << 20)
         if not data:
             raise EOFError("closed by the server")
-        tail = (tail + data)[-5:]
+        recent = recent[-4:] + data
 
 
 def ask_of(client, pieces):

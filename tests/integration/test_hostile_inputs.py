@@ -164,13 +164,13 @@ def never_reads(server):
 
     def read_all():
         healthy.sock.settimeout(30)
-        while True:
+        recent = b""
+        while b"END\r\n" not in recent:  # the server's PING can follow it
             data = healthy.sock.recv(1 << 20)
             if not data:
                 return
             received[0] += len(data)
-            if data.endswith(b"END\r\n"):
-                return
+            recent = recent[-4:] + data
 
     reader = threading.Thread(target=read_all, daemon=True)
     reader.start()
