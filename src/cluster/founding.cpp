@@ -161,6 +161,18 @@ bool MayHaveSingleHolder(const Founding::Own& own, Neighbours servers, const Cen
          (census.is_majority_up() && !may_be_replicated);
 }
 
+// Servers that meet would begin to serve at the same moment. Neither part of this order changes
+// while a process runs, so of two that have each other's notice, at most one is first.
+bool IsFirstToHold(Neighbours servers) {
+  const auto order = [](const Neighbour& server) {
+    return std::tuple(!server.notice->skips_missing, server.id);
+  };
+  return FirstOf(servers, [&](const Neighbour& server) {
+           return server.notice != nullptr && server.notice->awaits.empty() &&
+                  order(server) < order(servers.front());
+         }) == nullptr;
+}
+
 }  // namespace
 
 Founding::Founding(StoreRecord record, uint64_t entropy) : record_(std::move(record)) {
@@ -191,6 +203,7 @@ void Founding::Decide(const Own& own, Servers servers, uint64_t now_ms) {
   const bool waits = is_new || !is_heard || record_.grant.candidate != 0 ||
                      !MayHaveSingleHolder(own, servers, census);
   verdict_ = waits ? Verdict::kWait : Verdict::kSingleHolder;
+  is_first_ = IsFirstToHold(servers);
 
   converts_ = ConvertsNewHolder(own, servers, census);
   const bool could_found = obstacle_.empty() && is_heard && (wanted_ || is_new || converts_);
@@ -346,6 +359,7 @@ void Founding::Announce(const Own& own) {
     next.wanted = wanted_ || converts_;
     next.grant = record_.grant;
     next.routes = own.routes;
+    next.skips_missing = own.skips_missing;
   }
   if (next == notice_) return;
   ++next.sequence;

@@ -65,6 +65,8 @@ class Founding {
   const StoreRecord& record() const { return record_; }
   const StoreNotice& notice() const { return notice_; }
   Verdict verdict() const { return verdict_; }
+  /// Whether this server is the one that may become the single holder.
+  bool may_hold() const { return verdict_ == Verdict::kSingleHolder && is_first_; }
   /// Why Want() would found no cluster now; empty: it would. With kWait, what is waited for.
   const std::string& obstacle() const { return obstacle_; }
   /// The obstacle is a grant whose candidate is gone.
@@ -94,6 +96,7 @@ class Founding {
   StoreNotice notice_;
   Verdict verdict_ = Verdict::kWait;
   std::string obstacle_;
+  bool is_first_ = false;
   bool is_stuck_ = false;
   bool asks_ = false;
   bool wanted_ = false;

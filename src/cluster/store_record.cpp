@@ -22,6 +22,7 @@ bool ReadNoticeWord(std::string_view key, std::string_view value, StoreNotice& n
   if (key == "candidate") return ReadNumber(value, notice.grant.candidate);
   if (key == "candidate_round") return ReadNumber(value, notice.grant.round);
   if (key == "unverified") return ReadFlag(value, notice.unverified);
+  if (key == "skips_missing") return ReadFlag(value, notice.skips_missing);
   if (key == "awaits_lineage") return ReadNumber(value, notice.awaits_lineage);
   if (key == "awaits") notice.awaits = value;
   if (key == "route") {
@@ -72,6 +73,7 @@ std::vector<std::string> EncodeStoreNotice(const StoreNotice& notice) {
       {"candidate_round", notice.grant.round},
       {"unverified", notice.unverified},
       {"awaits_lineage", notice.awaits_lineage},
+      {"skips_missing", notice.skips_missing},
   };
   std::vector<std::string> words;
   for (const auto& [key, number] : numbers) {

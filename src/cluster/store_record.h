@@ -62,6 +62,7 @@ struct StoreNotice {
   std::vector<ListedRoute> routes = {};
   bool unverified = false;  // it may be a copy, so it shows no cluster and founds none
   IncarnationNotice copies = {};
+  bool skips_missing = false;  // an operator has told it to go on without absent servers
   friend bool operator==(const StoreNotice&, const StoreNotice&) = default;
 };
 

@@ -206,7 +206,7 @@ void StreamHost::Judge() {
   // Streams come back with their server.
   if (role_ == Role::kElsewhere && !some_elsewhere_) BeUndecided();
   if (role_ != Role::kUndecided) return;
-  if (founding_.verdict() != Verdict::kSingleHolder) return BeUndecided();
+  if (!founding_.may_hold()) return BeUndecided();
   decides_at_ms_ = std::min(decides_at_ms_, core_.now_ms() + kDecisionMs);
   if (core_.now_ms() >= decides_at_ms_) BeHere();
 }

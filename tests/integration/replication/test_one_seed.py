@@ -1,12 +1,14 @@
 """Servers that list only a seed: the order of their starts decides nothing, and an emptied seed waits."""
 import contextlib
 import itertools
+import signal
 import subprocess
+import time
 
 import pytest
 
 from harness import PATIENCE_SECONDS, free_port, wait_for
-from replicated import Member, accounts
+from replicated import Member, accounts, working_routes
 from roaming_client import Unanswered, error_code, persist
 
 ALONE = "this store is empty, and its routes lead only to this server"
@@ -48,6 +50,28 @@ def test_an_application_starts_before_the_third_server(new_cluster, order):
     seed.kill()
     cluster.meta_leader()
     cluster.app.add_stream("LATER", 2)
+
+
+def test_two_servers_that_wake_together_have_one_holder(new_cluster):
+    cluster = new_cluster(from_seed=True, started=False)
+    pair = cluster.members[:2]
+    for member in pair:
+        member.start()
+    clients = [cluster.client(member) for member in pair]
+    for client in clients:
+        persist(client.flush)
+    wait_for(lambda: all(working_routes(member) for member in pair), "their routes")
+    for member in pair:
+        member.signal(signal.SIGSTOP)
+    time.sleep(2.1)  # each has waited long enough for another holder
+    for member in pair:
+        member.signal(signal.SIGCONT)
+    for _ in range(200):
+        for client in clients:
+            client.send("$JS.API.STREAM.CREATE.S", {"name": "S", "subjects": ["S.>"]})
+    cluster.app.add_stream("S", 1)
+    cluster.app.add_consumer("S", "c")
+    assert sum("S" in member.streams() for member in pair) == 1
 
 
 def test_a_new_holder_remembers_that_it_is_one(new_cluster):

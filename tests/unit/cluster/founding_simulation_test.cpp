@@ -100,6 +100,17 @@ class FoundingWorld {
     return true;
   }
 
+  /// Two servers are too few to found a cluster. Returns how many of them may hold the streams.
+  std::optional<size_t> StartSeedAndOneMore() {
+    if (lists_ != Lists::kSeedAndItself || confirms_stores_) return std::nullopt;
+    const size_t other = 1 + random_.Below(static_cast<uint32_t>(servers_.size()) - 1);
+    if (servers_[0].has_streams || servers_[other].has_streams) return std::nullopt;
+    Start(other);
+    Start(0);
+    Pass(3000);
+    return size_t{servers_[0].process->may_hold()} + servers_[other].process->may_hold();
+  }
+
   /// Only a server that is in all lists is missed by all.
   bool WipeAllButOne() {
     if (lists_ != Lists::kAll && lists_ != Lists::kOthers) return false;
@@ -584,6 +595,13 @@ TEST(FoundingSimulation, AnEmptiedSeedHoldsNoStreamsAlone) {
     world.RunHealed(200);
     ASSERT_EQ(world.clusters(), 1U) << "seed " << seed;
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
+  }
+}
+
+TEST(FoundingSimulation, OfTwoBlankServersExactlyOneMayHoldTheStreams) {
+  for (const uint64_t seed : FoundingSeeds()) {
+    ASSERT_EQ(FoundingWorld(seed, Flaw::kNone).StartSeedAndOneMore().value_or(1), 1U)
+        << "seed " << seed;
   }
 }
 

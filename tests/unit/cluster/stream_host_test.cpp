@@ -130,6 +130,37 @@ std::string OfMember(StoreId store, uint64_t cluster) {
   return NoticeOf({.sequence = 1, .store = store, .cluster = cluster, .replicates = true});
 }
 
+// Whether C serves, with B connected and then silent for longer than any wait.
+bool ServesBeside(const StoreNotice& of_b, bool skips_missing = false) {
+  Settings settings = With({});
+  settings.server_id = "ID_C";
+  settings.server_name = "C";
+  settings.streams.ownership.skips_missing = skips_missing;
+  Script c(settings);
+  c.Start();
+  AcceptFrom(c, 1, "B", kStoreFields);
+  c.Hear(1, NoticeOf(of_b));
+  c.Pass(5000);
+  return std::ranges::count(c.Take(), "streams here") > 0;
+}
+
+TEST(StreamHost, OfTwoBlankServersThatKnowEachOtherOnlyOneBeginsToServe) {
+  StoreNotice blank = {.sequence = 1, .store = 2, .replicates = true, .named = true};
+  EXPECT_FALSE(ServesBeside(blank));
+  EXPECT_TRUE(ServesBeside(blank, true));
+  Server a;
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, NoticeOf(blank));
+  a.Pass(2000);
+  EXPECT_EQ(std::ranges::count(a.Take(), "streams here"), 1);
+
+  StoreNotice awaiting = blank;
+  awaiting.awaits = "C";
+  EXPECT_TRUE(ServesBeside(awaiting));
+  blank.skips_missing = true;
+  EXPECT_FALSE(ServesBeside(blank, true));
+}
+
 TEST(StreamHost, TwoWithStreamsKeepTheirRouteAndIgnoreEachOther) {
   Server a({.some = true});
   AcceptFrom(a, 1, "B", kStoreFields);
