@@ -42,7 +42,11 @@ std::optional<BlockFiles::Names> BlockFiles::List() {
   if (!names) return std::nullopt;
   Names found;
   for (const std::string& name : *names) {
-    if (name.ends_with(kUnfinished)) disk_.Remove(directory_ + "/" + name);
+    if (name == BlockInventory::kName) {
+      if (!inventory_.Load()) return std::nullopt;
+    } else if (name.ends_with(kUnfinished)) {
+      disk_.Remove(directory_ + "/" + name);
+    }
     uint64_t block = 0;
     const char* const end = name.data() + name.size();
     const auto read = std::from_chars(name.data(), end, block);
@@ -323,14 +327,18 @@ void BlockFiles::Close(uint64_t block) {
 
 bool BlockFiles::Remove(uint64_t block) {
   Close(block);
-  if (!disk_.Remove(SummaryPathOf(block)) || !disk_.Discard(PathOf(block))) return false;
+  if (!inventory_.Withdraw({&block, 1}) || !disk_.Remove(SummaryPathOf(block)) ||
+      !disk_.Discard(PathOf(block)))
+    return false;
   ForgetLateWrites(block);
   return true;
 }
 
 bool BlockFiles::Erase(uint64_t block) {
   Close(block);
-  if (!disk_.Remove(SummaryPathOf(block)) || !disk_.Remove(PathOf(block))) return false;
+  if (!inventory_.Withdraw({&block, 1}) || !disk_.Remove(SummaryPathOf(block)) ||
+      !disk_.Remove(PathOf(block)))
+    return false;
   ForgetLateWrites(block);
   return true;
 }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "store/block_inventory.h"
 #include "store/disk.h"
 
 namespace martlet::store {
@@ -56,8 +57,10 @@ class BlockFiles {
   Cipher* cipher() const { return disk_.cipher(); }
   /// Call it before a compressed block is written. False: the disk says why.
   bool AllowFrames();
-  /// Removes unfinished files left by a crash. Nothing: an error.
+  /// Removes unfinished files left by a crash, and loads the inventory. Nothing: an error.
   std::optional<Names> List();
+  /// Remove() and Erase() withdraw their block. Whoever drops records otherwise must tell it.
+  BlockInventory& inventory() { return inventory_; }
   /// Reads from an offset to the end, or the given number of bytes.
   bool Load(uint64_t block, std::string& text, uint64_t offset = 0, size_t bytes = UINT32_MAX);
   bool LoadIfPresent(uint64_t block, size_t bytes, std::string& text) {
@@ -158,6 +161,7 @@ class BlockFiles {
   const std::string directory_;
   const uint32_t seed_;
   const size_t block_bytes_;
+  BlockInventory inventory_{disk_, directory_, seed_};
   Journal* journal_ = nullptr;
   std::map<uint64_t, Open> open_;      // written to since the last Sync(), and the last one
   std::map<uint64_t, bool> unsynced_;  // left for the next Sync(); true: one has failed

@@ -20,6 +20,11 @@ bool TakeMessage(std::string_view& records, uint64_t sequence, size_t bytes,
   return false;
 }
 
+bool ReplaceFile(BlockFiles& files, const LogBlock& block, std::string_view records) {
+  return files.inventory().Lower(block.first, block.Previous(UINT64_MAX)) &&
+         files.Replace(block.first, records);
+}
+
 }  // namespace
 
 LogEntry LogEntry::Of(uint64_t first, uint64_t offset, size_t bytes, const StoredMessage& message) {
@@ -201,6 +206,13 @@ bool LogBlocks::DropBehind(uint64_t first) {
 
 bool LogBlocks::RemoveDoomed() {
   if (doomed_.empty()) return true;
+  // A missing file keeps its row, and is reported by each start, until the log has moved past it.
+  std::vector<uint64_t> withdrawn = doomed_;
+  for (const auto& [first, last] : files_->inventory().rows()) {
+    if (empty() || first >= blocks_.front()->first) break;
+    withdrawn.push_back(first);
+  }
+  if (!files_->inventory().Withdraw(withdrawn)) return false;
   for (const uint64_t first : doomed_) {
     if (!files_->Remove(first)) return false;
   }
@@ -280,7 +292,7 @@ bool LogBlocks::Rewrite(LogBlock& block, const StoredMessage* end, std::string_v
   } else if (packer) {
     packer->FinishBlock(entries.size(), records);
   }
-  if (files_ != nullptr && !files_->Replace(block.first, records)) return false;
+  if (files_ != nullptr && !ReplaceFile(*files_, block, records)) return false;
   block.entries = std::move(entries);
   if (files_ == nullptr) {
     block.records.swap(records);

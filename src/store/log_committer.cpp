@@ -23,6 +23,16 @@ void LogCommitter::OnLoaded(uint64_t reached) {
   committed_ = state().last_sequence;
 }
 
+// A log that has never begun a second block has only `reached`, which spares small streams a file.
+void LogCommitter::ListBlocks(uint64_t from) {
+  if (blocks_.size() < 2 && from == 0 && files_->inventory().rows().empty()) return;
+  BlockInventory::Rows rows;
+  for (size_t at = blocks_.BlockOf(from); at < blocks_.size(); ++at) {
+    if (blocks_[at].has_file) rows[blocks_[at].first] = blocks_[at].Previous(committed_);
+  }
+  files_->inventory().Add(rows);
+}
+
 void LogCommitter::OnBlockStarted() {
   // A block that never gave a sequence away has the same name.
   generation_ += blocks_.Spare(blocks_.back().first);
@@ -143,13 +153,14 @@ size_t LogCommitter::UncommittedBytes() const {
 
 bool LogCommitter::Stage() {
   CHECK(!has_background());
+  // So much is cheaper to sync than to write twice, unless it must not be torn.
+  is_staged_ = needs_journal_ || UncommittedBytes() < SmallBytes();
+  if (!is_staged_) return true;
+  // A replay creates no file. If the commit never comes, a start removes the empty ones.
   for (const uint64_t first : changed_) {
     LogBlock* const block = blocks_.Find(first);
     if (block != nullptr && !CreateFile(*block)) return false;
   }
-  // So much is cheaper to sync than to write twice, unless it must not be torn.
-  is_staged_ = needs_journal_ || UncommittedBytes() < SmallBytes();
-  if (!is_staged_) return true;
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
     return block == nullptr || files_->Stage(first, block->committed_bytes(), block->uncommitted(),
@@ -337,6 +348,7 @@ bool LogCommitter::TidyUp() {
   CHECK(!has_background());
   if (!is_untidy() && full_.empty()) return true;
   if (!WriteLate() || !files_->Sync()) return false;
+  if (!full_.empty()) ListBlocks(full_.front());
   const auto find_full = [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
     return block == nullptr || block == &blocks_.back() ? nullptr : block;

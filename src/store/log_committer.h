@@ -50,6 +50,9 @@ class LogCommitter {
   BlockIndexer& indexer() { return *indexer_; }
   /// All that the index has came from the files. `reached` is what SaveReached() had noted there.
   void OnLoaded(uint64_t reached);
+  /// Enters the blocks from the one with this sequence on in the inventory. REQUIRES: all that is
+  /// committed is durable.
+  void ListBlocks(uint64_t from);
   /// The last block is new, so the one before it is full.
   void OnBlockStarted();
   /// The block has new records. With `lasting` the next sync must cover them.

@@ -11,7 +11,7 @@ namespace martlet::store {
 
 bool CutLog(BlockFiles& files, uint64_t last) {
   std::optional<BlockFiles::Names> names = files.List();
-  if (!names) return false;
+  if (!names || !files.inventory().WithdrawBehind(last)) return false;
   std::vector<uint64_t>& blocks = names->blocks;
   const size_t before = blocks.size();
   for (; !blocks.empty() && blocks.back() > last; blocks.pop_back()) {
@@ -21,11 +21,21 @@ bool CutLog(BlockFiles& files, uint64_t last) {
   if (blocks.empty()) return true;
   std::string text;
   if (!files.Load(blocks.back(), text)) return false;
-  std::string kept;
+  // All up to the last message that stays was synced. Damage there is kept for the load to report.
+  size_t synced = 0;
+  std::string marks;
   for (const std::string_view record : FindRecords(text, files.seed())) {
-    if (ReadMark(record) == Mark::kPacked) return true;
-    if (ReadRecord(record).sequence <= last) kept += record;
+    const Mark mark = ReadMark(record);
+    if (mark == Mark::kPacked) return true;
+    if (ReadRecord(record).sequence > last) continue;
+    if (mark == Mark::kNone || mark == Mark::kFrame) {
+      synced = static_cast<size_t>(record.data() - text.data()) + record.size();
+      marks.clear();
+    } else {
+      marks += record;
+    }
   }
+  const std::string kept = text.substr(0, synced) + marks;
   const bool is_same =
       text.starts_with(kept) && text.find_first_not_of('\0', kept.size()) == text.npos;
   return is_same || files.Replace(blocks.back(), kept);

@@ -51,9 +51,12 @@ class LogRecovery {
 
   const LogState& state() const { return index_.state(); }
   bool LoadAll();
+  bool RemoveUnwritten(std::vector<uint64_t>& names);
+  void CheckInventory(uint64_t below);
   void WriteSections(size_t spare_bytes);
   bool SyncTail();
   void SkipLostEnd();
+  void ReachBlock(uint64_t first);
   LogBlock& AddLoaded(uint64_t first);
   bool LoadRow(uint64_t first, bool is_last, SectionLoader& sections);
   bool LoadSummarized(uint64_t first, std::string& text);
@@ -75,6 +78,7 @@ class LogRecovery {
   Frame frame_;
   std::vector<Batch> batches_;  // of the present block
   uint64_t doubtful_ = 0;       // messages that damage behind the last one may hide
+  uint64_t checked_below_ = 0;  // see CheckInventory()
 };
 
 RecoveredLog LogRecovery::Run() && {
@@ -85,8 +89,11 @@ RecoveredLog LogRecovery::Run() && {
 }
 
 bool LogRecovery::LoadAll() {
-  const std::optional<BlockFiles::Names> names = files_.List();
-  if (!names) return false;
+  std::optional<BlockFiles::Names> names = files_.List();
+  const std::optional<uint64_t> reached = names ? files_.LoadReached() : std::nullopt;
+  if (!reached) return false;
+  found_.reached = *reached;
+  if (!RemoveUnwritten(names->blocks)) return false;
   indexer_.manifest().BeginLoad(*names);
   std::string text;
   SectionLoader sections(files_, index_, *names);
@@ -105,11 +112,38 @@ bool LogRecovery::LoadAll() {
   (void)indexer_.manifest().Take(UINT64_MAX);
   if (!sections.Reach(UINT64_MAX)) return false;
   WriteSections(0);
-  const std::optional<uint64_t> reached = files_.LoadReached();
-  if (!reached) return false;
-  found_.reached = *reached;
+  CheckInventory(UINT64_MAX);
   SkipLostEnd();
   return SyncTail();
+}
+
+// A crash can come between the creation of a file and its commit. Its name would then use up the
+// sequences that the same commit was to add to the block before.
+bool LogRecovery::RemoveUnwritten(std::vector<uint64_t>& names) {
+  const size_t before = names.size();
+  for (std::string begin; names.size() > 1; names.pop_back()) {
+    const uint64_t first = names.back();
+    if (first <= found_.reached || files_.inventory().rows().contains(first)) break;
+    if (!files_.Load(first, begin, 0, 1)) return false;
+    if (!begin.empty()) break;
+    if (!files_.Remove(first)) return false;
+  }
+  return names.size() == before || files_.SyncNames();
+}
+
+// The blocks before that one are loaded. What their rows have beyond that is lost.
+void LogRecovery::CheckInventory(uint64_t below) {
+  const BlockInventory::Rows& rows = files_.inventory().rows();
+  for (auto row = rows.lower_bound(std::exchange(checked_below_, below));
+       row != rows.end() && row->first < below; ++row) {
+    const uint64_t last = std::min(row->second, below - 1);
+    if (last <= state().last_sequence) continue;
+    if (row->first > state().last_sequence) ReachBlock(row->first);
+    const uint64_t count = last - std::min(last, state().last_sequence);
+    found_.report.AddLost(state().last_sequence + 1, count);
+    doubtful_ -= std::min(doubtful_, count);
+    index_.SkipTo(last, state().last_time_ns);
+  }
 }
 
 // For a store without them. It needs the subjects in order, which slows the rest of the start down.
@@ -144,18 +178,23 @@ void LogRecovery::SkipLostEnd() {
   index_.SkipTo(last, state().last_time_ns);
 }
 
-LogBlock& LogRecovery::AddLoaded(uint64_t first) {
+void LogRecovery::ReachBlock(uint64_t first) {
   if (first > state().last_sequence) {
     found_.report.AddLost(state().last_sequence + 1,
                           std::min(doubtful_, first - 1 - state().last_sequence));
   }
   doubtful_ = 0;
+  // No sequence of this block was given before, even if the mark at its beginning is lost.
+  index_.Reach(first - 1);
+}
+
+LogBlock& LogRecovery::AddLoaded(uint64_t first) {
+  CheckInventory(first);
+  ReachBlock(first);
   if (!blocks_.empty()) base::ShrinkToFit(blocks_.back().entries);
   if (!blocks_.empty() && blocks_.back().messages == 0) blocks_.Drop(blocks_.size() - 1);
   LogBlock& block = blocks_.Add(first);
   block.has_file = true;
-  // No sequence of this block was given before, even if the mark at its beginning is lost.
-  index_.Reach(first - 1);
   return block;
 }
 
@@ -334,6 +373,13 @@ void LogRecovery::DropBrokenBatches() {
 }  // namespace
 
 void LoadReport::AddLost(uint64_t first, uint64_t count) {
+  if (count == 0) return;
+  lost_count += count;
+  if (!lost_ranges.empty() && lost_ranges.back().last + 1 == first) {
+    lost_ranges.back().last += count;
+  } else if (lost_ranges.size() < kLostMax) {
+    lost_ranges.push_back({first, first + count - 1});
+  }
   for (; count > 0 && lost.size() < kLostMax; --count) lost.push_back(first++);
 }
 

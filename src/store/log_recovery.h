@@ -13,12 +13,19 @@
 
 namespace martlet::store {
 
+struct SequenceRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
+
 /// What was found in the files of a log.
 struct LoadReport {
   uint64_t damaged_bytes = 0;  // that belong to no whole record
   bool unreadable = false;     // the disk refused a call and says why; the log is incomplete
   bool locked = false;         // it is unreadable because a block is encrypted with another key
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
+  uint64_t lost_count = 0;     // without that bound
+  std::vector<SequenceRange> lost_ranges;  // the same sequences, in kLostMax ranges at most
 
   static constexpr size_t kLostMax = 10000;
   void AddLost(uint64_t first, uint64_t count);
@@ -43,7 +50,7 @@ struct RecoveredLog {
 
 /// Fills `blocks` and `index`, which are empty, and syncs the newest files. Damage is no error:
 /// whole records are kept, incomplete atomic batches are dropped, and every sequence that may have
-/// been assigned stays used up. An I/O error is not damage: it ends the recovery.
+/// been given to a client stays used up. An I/O error is not damage: it ends the recovery.
 /// Old blocks come from the manifest, or are added to it. `keeps_order`: see MessageLog.
 RecoveredLog RecoverLog(BlockFiles& files, LogBlocks& blocks, LogIndex& index,
                         BlockIndexer& indexer, bool keeps_order, size_t scratch_bytes);

@@ -33,6 +33,7 @@ LoadReport MessageLog::Load(size_t scratch_bytes) {
   RecoveredLog found =
       RecoverLog(*files_, blocks_, index_, committer_.indexer(), keeps_order_, scratch_bytes);
   committer_.OnLoaded(found.reached);
+  if (!found.report.unreadable) committer_.ListBlocks(0);
   for (const uint64_t first : found.unerased) {
     if (const LogBlock* const block = blocks_.Find(first)) committer_.RequireScrub(*block);
   }
@@ -271,7 +272,9 @@ bool MessageLog::CutBack() {
   if (!torn_) return true;
   const LogEnd end = *torn_;
   blocks_.ForgetFrame();
-  if (!committer_.indexer().sections().DropBehind(end.block)) return false;
+  if (!files_->inventory().WithdrawBehind(end.sequence) ||
+      !committer_.indexer().sections().DropBehind(end.block))
+    return false;
   const SubjectFilter all;
   for (uint64_t at = Next(all, end.sequence + 1); at != 0; at = Next(all, end.sequence + 1)) {
     if (!index_.Remove(at)) return false;  // without a mark

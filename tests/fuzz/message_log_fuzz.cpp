@@ -1,7 +1,7 @@
 // A damaged file of a stream.
 //
 // Input: a byte for each change, then its place (two bytes): what is done to a file that was good.
-// The rest of the input, if there is any, stands behind it.
+// The rest of the input, if there is any, stands behind it, and in the inventory.
 //
 // Held to be true, whatever it has: it is read to its end; each message that is found is one that
 // was written; the log goes on behind the last of them.
@@ -48,7 +48,9 @@ void Run(fuzz::Input input) {
     const char byte = static_cast<char>(input.Byte());
     CHECK(file->Write(at, std::string_view(&byte, 1)));
   }
-  CHECK(file->Write(text.size(), input.Rest()));
+  const std::string rest(input.Rest());
+  CHECK(file->Write(text.size(), rest));
+  CHECK(disk.Open("d/" + std::string(BlockInventory::kName), Disk::Mode::kNew)->Write(0, rest));
   const std::unique_ptr<MessageLog> log = Open(disk);
   const SubjectFilter all;
   StoredMessage message;

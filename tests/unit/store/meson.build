@@ -1,6 +1,7 @@
 # Tests of src/store; sources by hand, in alphabetical order.
 store_test = executable('store_test',
-  ['block_summary_test.cpp',
+  ['block_inventory_test.cpp',
+   'block_summary_test.cpp',
    'crash_test.cpp',
    'encoding_test.cpp',
    'file_cache_test.cpp',
