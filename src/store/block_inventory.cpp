@@ -85,10 +85,10 @@ bool BlockInventory::WithdrawBehind(uint64_t last) {
 }
 
 bool BlockInventory::Write(bool sync) {
-  constexpr uint64_t kSlackRows = 1024;
+  constexpr uint64_t kSlackRows = 32;
   std::string text = std::exchange(unwritten_, {});
   uint64_t offset = std::exchange(bytes_, 0);
-  if (offset == 0 || offset / RecordBytes({}, {}, {}) > 4 * rows_.size() + kSlackRows) {
+  if (offset == 0 || offset / RecordBytes({}, {}, {}) > 2 * rows_.size() + kSlackRows) {
     offset = 0;
     text.clear();
     for (const auto& [block, last] : rows_) AppendInventoryRow(block, last, seed_, text);

@@ -26,6 +26,7 @@ struct LoadReport {
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
   uint64_t lost_count = 0;     // without that bound
   std::vector<SequenceRange> lost_ranges;  // the same sequences, in kLostMax ranges at most
+  std::optional<uint64_t> last_sequence;   // that the files had
 
   static constexpr size_t kLostMax = 10000;
   void AddLost(uint64_t first, uint64_t count);

@@ -43,6 +43,26 @@ def test_a_start_needs_no_summaries_of_old_blocks_unless_the_store_was_copied(se
     stream.check()
 
 
+def test_emptied_and_missing_blocks_are_reported(server):
+    one = server(config=CONFIG)
+    stream = OldBlocks(one)
+    one.end(30)
+    blocks = sorted(pathlib.Path(one.dir).glob("martlet/streams/*/*.log"))
+    firsts = [int(path.stem) for path in blocks] + [stream.last + 1]
+    emptied, missing = [2, len(blocks) - 2], [0, 5, len(blocks) - 1]
+    for at in emptied:
+        blocks[at].write_bytes(b"")
+    for at in missing:
+        blocks[at].unlink()
+    one.start()
+    lost = sorted(sequence for at in emptied + missing for sequence in range(firsts[at], firsts[at + 1]))
+    with StoreClient(one.port) as client:
+        state = client.api("STREAM.INFO.S")["state"]
+    assert state["lost"]["msgs"] == lost
+    assert (state["messages"], state["last_seq"]) == (stream.last - len(lost), stream.last)
+    assert f"Up to {len(lost)} messages of stream" in one.log()
+
+
 def test_rare_subjects_are_found_in_sections_after_a_purge_and_a_kill(server):
     subjects, rounds = 10_000, 150
     one = server(config=CONFIG)

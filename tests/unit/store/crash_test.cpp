@@ -157,6 +157,8 @@ TEST_P(EncodedCrash, LosesOneRecordForOneBit) {
     }
     std::vector<std::string> files = disk.Files();
     std::erase(files, kFormatFile);
+    // It has no message; see Inventory.DamageToItReportsNoLoss.
+    std::erase_if(files, [](const auto& file) { return file.ends_with(BlockInventory::kName); });
     disk.Flip(files[seed % files.size()]);
     LoadReport report;
     const std::unique_ptr<MessageLog> log = OpenLog(disk, &report);
