@@ -83,6 +83,7 @@ void Leadership::TryToBegin() {
     replica_.files.NoteDisk(false);
     return;
   }
+  replica_.damage.ShowLoss();
   // For Nats-Expected-Last-Msg-Id, if that message has gone.
   if (!ids.empty()) {
     const RecentIds::Id last = ids.newest();
@@ -250,7 +251,6 @@ void Leadership::StopStream() {
   replica_.outgoing.OnLeadershipEnded();
   replica_.incoming.End();
   leading_term_ = 0;
-  replica_.damage.OnLeadershipEnded();
   replica_.succession.OnLeadershipEnded();
   Unload(strand_);
   strand_.earlier_ids = nullptr;
@@ -261,12 +261,8 @@ void Leadership::StopStream() {
 }
 
 void Leadership::AcceptLoss() {
-  LogTotals& totals = replica_.store().head().totals;
-  const LogTotals left = LogTotals::Of(replica_.store().log()->state());
-  replica_.Report(base::LogLevel::kError, "is damaged and has no sound replica; it goes on with " +
-                                              std::to_string(left.messages) + " of " +
-                                              std::to_string(totals.messages) + " messages");
-  totals = left;
+  CHECK(!replica_.has_other_voters());  // or they would have to be asked
+  replica_.damage.GiveUp(*replica_.store().log(), {}, replica_.store().head());
   pipeline_->entry().AddTotals();
 }
 

@@ -27,6 +27,8 @@ struct Destination {
   unsigned operator()(const note::Fetch& fetch) const { return cluster.ShardOf(fetch.origin); }
   unsigned operator()(const note::Fetched& one) const { return cluster.ShardOf(one.follower); }
   unsigned operator()(const note::Transfer& one) const { return cluster.ShardOf(one.key); }
+  unsigned operator()(const note::PieceRequest& one) const { return cluster.ShardOf(one.key); }
+  unsigned operator()(const note::Piece& one) const { return cluster.ShardOf(one.key); }
   unsigned operator()(const note::Receipt& one) const {
     return one.key.name.empty() ? 0 : cluster.ShardOf(one.key);
   }
@@ -62,6 +64,14 @@ struct Dispatcher {
   void operator()(note::Copy& copy) const {
     if (Replica* const replica = cluster.replicas().Find(copy.key))
       replica->receiver.OnCopy(std::move(copy));
+  }
+  void operator()(const note::PieceRequest& request) const {
+    if (Replica* const replica = cluster.replicas().Find(request.key))
+      replica->damage.pieces.OnRequest(from, request);
+  }
+  void operator()(note::Piece& piece) const {
+    if (Replica* const replica = cluster.replicas().Find(piece.key))
+      replica->damage.mender.OnPiece(from, std::move(piece));
   }
   void operator()(note::MetaCopy& copy) const {
     cluster.meta().OnCopy(std::move(copy));

@@ -509,13 +509,63 @@ struct Receipt {
   }
 };
 
+/// From a damaged leader to the servers of all members; see ReplicaMender.
+struct PieceRequest {
+  using IsObject = void;
+  StreamKey key = {};
+  GroupId group = 0;
+  uint64_t token = 0;
+  uint64_t index = 0;  // the last entry that the leader has applied
+  uint64_t next = 0;   // the first sequence of the piece
+  uint64_t bytes = 0;  // it gets at least one message
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("group", self.group);
+    field("token", self.token);
+    field("index", self.index);
+    field("next", self.next);
+    field("bytes", self.bytes);
+  }
+};
+
+/// All that a replica has from the requested sequence up to `last`. It lacks the others.
+struct Piece {
+  /// How well it knows which messages exist.
+  enum class Standing : uint8_t {
+    kBehind,   // it has not applied the leader's last entry, and cannot
+    kCurrent,  // damage has taken messages or removals from its index
+    kExact,    // its index has the committed totals
+  };
+  using IsObject = void;
+  StreamKey key = {};
+  uint64_t token = 0;
+  uint64_t last = 0;
+  Standing standing = Standing::kBehind;
+  std::string messages = {};              // as in an entry
+  std::vector<uint64_t> unreadable = {};  // only its index has them
+  bool has_read_error = false;            // so it may have some of those after all
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("token", self.token);
+    field("last", self.last);
+    field("standing", self.standing);
+    field("messages", self.messages);
+    field("unreadable", self.unreadable);
+    field("has_read_error", self.has_read_error);
+  }
+};
+
 }  // namespace note
 
 /// The index of each kind is its first byte, so new ones go to the end.
-using Note =
-    std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
-                 note::Question, note::Answer, note::CopyRequest, note::Copy, note::MetaCopy,
-                 note::Fetch, note::Fetched, note::Transfer, note::MetaTransfer, note::Receipt>;
+using Note = std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
+                          note::Question, note::Answer, note::CopyRequest, note::Copy,
+                          note::MetaCopy, note::Fetch, note::Fetched, note::Transfer,
+                          note::MetaTransfer, note::Receipt, note::PieceRequest, note::Piece>;
 
 std::string WriteNote(const Note& note);
 /// Nothing: it is malformed, or of a kind that this release does not know.

@@ -4,10 +4,16 @@
 #include <utility>
 
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/piece_merge.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
+#include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
+
+bool ReplicaDamage::stands_for_election() const {
+  return lacks_sound_leader_ && !replica_.group().is_leader();
+}
 
 void ReplicaDamage::CheckTotals() {
   const uint64_t applied = replica_.group().applied().index;
@@ -20,13 +26,14 @@ void ReplicaDamage::CheckTotals() {
 void ReplicaDamage::Note(const std::string& what) {
   if (std::exchange(replica_.store().head().damaged, true)) return;
   damaged_since_ = replica_.now();
+  lacks_sound_leader_ = false;
   if (replica_.has_other_voters())
     replica_.Report(base::LogLevel::kError, what + ", and is copied from a peer");
   replica_.Poke();
 }
 
 bool ReplicaDamage::Repairs(uint64_t sequence) {
-  if (!replica_.has_other_voters() || accepts_loss_) return false;
+  if (!replica_.has_other_voters()) return false;
   Note("has a damaged file, with message " + std::to_string(sequence));
   return true;
 }
@@ -36,27 +43,89 @@ bool ReplicaDamage::RepairsGuesses() {
   return block != 0 && Repairs(block);
 }
 
+std::unique_ptr<ReplicaStore> ReplicaDamage::NewDraft() {
+  const ReplicaStore& own = replica_.store();
+  std::unique_ptr<StreamFiles> files;
+  if (own.files() != nullptr) {
+    files = std::make_unique<StreamFiles>(*strand_.disk, strand_.NewId());
+    if (!files->MakeUnfinished()) {
+      replica_.files.NoteDisk(false);
+      files->Remove();
+      return nullptr;
+    }
+  }
+  return std::make_unique<ReplicaStore>(
+      strand_, StreamRecord{replica_.key().account, own.created_ns(), own.config()},
+      std::move(files));
+}
+
+std::vector<SequenceRange> ReplicaDamage::Suspected() const {
+  const ReplicaStore& own = replica_.store();
+  return SuspectedRanges(*own.log(), own.head().totals);
+}
+
+void ReplicaDamage::GiveUp(const store::MessageLog& left, store::LoadReport lost,
+                           ReplicaRecord& head) const {
+  LogTotals& totals = head.totals;
+  const store::LogState& state = left.state();
+  if (state.messages + lost.lost_count < totals.messages) AddGaps(Suspected(), left, lost);
+  std::string text = "is damaged and has no sound replica; it goes on with " +
+                     std::to_string(state.messages) + " of " + std::to_string(totals.messages) +
+                     " messages";
+  if (!lost.lost.empty()) {
+    text += ". The stream's info lists the lost ones, from sequence " +
+            std::to_string(std::ranges::min(lost.lost)) + " on";
+    if (!head.loss) head.loss.emplace();
+    head.loss->Add(lost.lost, totals.bytes - std::min(totals.bytes, state.bytes),
+                   totals.last_sequence);
+  }
+  replica_.Report(base::LogLevel::kError, text);
+  totals.messages = state.messages;
+  totals.bytes = state.bytes;
+  totals.last_sequence = std::max(totals.last_sequence, state.last_sequence);
+}
+
+void ReplicaDamage::ShowLoss() {
+  std::optional<LossRecord>& loss = replica_.store().head().loss;
+  if (loss && replica_.store().log()->state().first_sequence > loss->noticed_behind + 1)
+    loss.reset();
+  if (!loss) return;
+  uint64_t bytes = loss->bytes;
+  for (const uint64_t sequence : loss->sequences)
+    strand_.stream->storage().NoteLost(sequence, std::exchange(bytes, 0));
+}
+
 void ReplicaDamage::OnGroupOpened() {
   trusted_from_ = replica_.group().last_index();
   damaged_since_ = replica_.now();
+  lacks_sound_leader_ = false;
+  mender.End();
 }
 
 void ReplicaDamage::OnOtherLeader() {
-  accepts_loss_ = false;
+  lacks_sound_leader_ = false;
   damaged_since_ = replica_.now();
+  mender.End();
+  pieces.Serve();
 }
 
+// The time only spares a repair from all replicas where a sound one is about to be elected.
 void ReplicaDamage::OnNoOtherLeader(uint64_t since) {
-  constexpr uint64_t kHopelessMs = 15'000;
-  if (!replica_.store().head().damaged || accepts_loss_) return;
-  // While a member is away, it may be the one that has everything.
-  const auto is_online = [&](MemberId id) {
-    return cluster_.servers().IsOnline(raft::ServerOf(id));
-  };
-  if (!std::ranges::all_of(replica_.group().applied().members.voters, is_online))
-    damaged_since_ = replica_.now();
-  accepts_loss_ = replica_.now() >= std::max(damaged_since_, since) + kHopelessMs;
+  constexpr uint64_t kElectionsMs = 3000;
+  pieces.Serve();  // a member that has lost its log hears of no leader
+  if (!replica_.store().head().damaged || !replica_.has_other_voters()) return mender.End();
+  lacks_sound_leader_ |= replica_.now() >= std::max(damaged_since_, since) + kElectionsMs;
   replica_.FollowAt(replica_.now() + kRetryMs);
+  // Its first commit brings all members to one entry, but may need one that waits for a copy.
+  const raft::Group& group = replica_.group();
+  const bool is_at_rest =
+      group.applied().term == group.term() || replica_.now() >= since + kElectionsMs;
+  const bool mends =
+      lacks_sound_leader_ && group.is_leader() && is_at_rest && replica_.store().is_loaded();
+  mends ? mender.Continue() : mender.End();
 }
 
 }  // namespace martlet::jetstream
+#include "jetstream/replication/piece_merge.cpp"     // INTERIM
+#include "jetstream/replication/piece_sender.cpp"    // INTERIM
+#include "jetstream/replication/replica_mender.cpp"  // INTERIM

@@ -1,13 +1,21 @@
-// Whether a replica is damaged, and whether a peer can repair it.
+// Whether a replica is damaged, how it is repaired, and what is given up.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <vector>
 
+#include "jetstream/replication/piece_sender.h"
+#include "jetstream/replication/replica_mender.h"
 #include "jetstream/replication/replica_part.h"
+#include "jetstream/replication/replica_store.h"
 
 namespace martlet::jetstream {
 
+/// A damaged replica copies a sound leader. If there is none, one of them is elected to mend
+/// itself.
+///
 /// Ownership: its replica's.
 class ReplicaDamage : private ReplicaPart {
  public:
@@ -16,8 +24,10 @@ class ReplicaDamage : private ReplicaPart {
   /// Before this entry the files may hold later removals, so the totals need not match.
   uint64_t trusted_from() const { return trusted_from_; }
   void set_trusted_from(uint64_t index) { trusted_from_ = index; }
-  /// No sound member could be elected, so this one may lead with what it has.
-  bool accepts_loss() const { return accepts_loss_; }
+  /// Whether it may be elected in spite of its damage. As the leader it is unfit again, and so
+  /// hands over to any sound member that turns up.
+  bool stands_for_election() const;
+  bool accepts_loss() const { return stands_for_election(); }  // INTERIM
 
   void CheckTotals();
   void Note(const std::string& what);
@@ -27,15 +37,26 @@ class ReplicaDamage : private ReplicaPart {
   /// since may reach the other replicas.
   bool RepairsGuesses();
 
+  /// An empty store that is to replace the damaged one. Null: the disk has refused.
+  std::unique_ptr<ReplicaStore> NewDraft();
+  /// The sequences whose messages its log may have lost without a trace in the index.
+  std::vector<store::SequenceRange> Suspected() const;
+  /// Reports what `left` lacks, of which `lost` is known already, and enters it in `head`.
+  void GiveUp(const store::MessageLog& left, store::LoadReport lost, ReplicaRecord& head) const;
+  /// Puts what was given up into the info of its Stream, which has just begun.
+  void ShowLoss();
+
   void OnGroupOpened();
   void OnOtherLeader();
   void OnNoOtherLeader(uint64_t since);
-  void OnLeadershipEnded() { accepts_loss_ = false; }
+
+  PieceSender pieces{replica_, cluster_, strand_};
+  ReplicaMender mender{replica_, cluster_, strand_};
 
  private:
   uint64_t trusted_from_ = 0;
   uint64_t damaged_since_ = 0;
-  bool accepts_loss_ = false;
+  bool lacks_sound_leader_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -178,6 +178,32 @@ struct MemberRecord {
   }
 };
 
+/// The messages that no replica had any more. It is kept until a later message has gone too.
+struct LossRecord {
+  using IsObject = void;
+  static constexpr size_t kSequencesMax = 10000;
+
+  std::vector<uint64_t> sequences = {};
+  uint64_t bytes = 0;
+  uint64_t noticed_behind = 0;  // the last sequence of the stream at that time
+
+  /// Where there is no room, earlier losses give way.
+  void Add(const std::vector<uint64_t>& lost, uint64_t lost_bytes, uint64_t last_sequence) {
+    sequences.insert(sequences.begin(), lost.begin(), lost.end());
+    sequences.resize(std::min(sequences.size(), kSequencesMax));
+    std::ranges::sort(sequences);
+    sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
+    bytes += lost_bytes;
+    noticed_behind = last_sequence;
+  }
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("sequences", self.sequences);
+    field("bytes", self.bytes);
+    field("noticed_behind", self.noticed_behind);
+  }
+};
+
 /// All state of a replica besides its messages and its configuration, as of one entry.
 struct ReplicaRecord {
   using IsObject = void;
@@ -192,6 +218,7 @@ struct ReplicaRecord {
   std::vector<SourceRecord> sources = {};
   bool is_blank = false;      // no entry has changed it since it was made
   int64_t redeclared_ns = 0;  // see Assignment
+  std::optional<LossRecord> loss = {};
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -205,6 +232,7 @@ struct ReplicaRecord {
     field("sources", self.sources);
     field("is_blank", self.is_blank);
     field.Optional("redeclared", self.redeclared_ns);
+    field.Optional("loss", self.loss);
   }
 };
 

@@ -86,6 +86,23 @@ def test_a_damaged_block_is_repaired_from_a_peer(three, damage):
     three.check_copy("S", sent)
 
 
+def test_replicas_that_are_all_damaged_give_up_only_what_none_has(new_cluster):
+    cluster = new_cluster()
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 50, size=100)
+    cluster.check_copies("S", sent)
+    for member in cluster.members:
+        member.end()
+    for member, own in zip(cluster.members, (10, 20, 30), strict=True):
+        (block,) = member.store.glob("martlet/streams/*/*.log")
+        for sequence in (own, 40):
+            flip_byte(block, block.read_bytes().index(sent[sequence]))
+    cluster.revive()
+    del sent[40]
+    cluster.check_copies("S", sent)
+    assert cluster.app.info("S")["state"]["lost"]["msgs"] == [40]
+
+
 @pytest.mark.parametrize("end", [Member.end, Member.kill])
 def test_a_restart_of_all_keeps_files_and_empties_memory(three, end):
     app = three.app

@@ -536,3 +536,4 @@ TEST_F(Scenario, LeadersMoveToTheMemberThatStillHasItsHub) {
 
 }  // namespace
 }  // namespace martlet::jetstream
+#include "mending_test.cpp"  // INTERIM

@@ -1,0 +1,239 @@
+// Streams whose replicas are all damaged.
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "jetstream/replication/entry.h"
+#include "jetstream/replication/piece_merge.h"
+#include "scenario.h"
+
+namespace martlet::jetstream {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+class Mending : public Scenario {
+ protected:
+  static constexpr uint64_t kCount = 60;
+
+  static std::string BodyOf(uint64_t sequence) {
+    return "body-" + std::to_string(sequence) + "-" + std::string(1500, 'x');
+  }
+  // More than one piece.
+  void Fill(const std::string& members = R"("num_replicas":3)") {
+    for (Server& server : world_.servers) server.settings.block_bytes = 16 << 10;
+    Create(members);
+    for (uint64_t sequence = 1; sequence <= kCount; ++sequence) Publish(BodyOf(sequence));
+    world_.Pass(30'000);
+  }
+  void StopAll() {
+    for (Server& server : world_.servers) Stop(server);
+  }
+  static std::string FileWith(Server& server, uint64_t sequence, size_t& at) {
+    std::string text;
+    for (const std::string& path : server.disk->Files()) {
+      if (path.starts_with("streams/") && server.disk->ReadIfPresent(path, SIZE_MAX, text) &&
+          (at = text.find(BodyOf(sequence))) != text.npos)
+        return path;
+    }
+    ADD_FAILURE() << server.name << " lacks " << sequence;
+    return {};
+  }
+  void Spoil(size_t index, uint64_t sequence) {
+    Server& server = world_.servers[index];
+    size_t at = 0;
+    const std::string path = FileWith(server, sequence, at);
+    ASSERT_TRUE(server.disk->Open(path, store::Disk::Mode::kExisting)->Write(at + 50, "y"));
+  }
+  void RemoveBlock(size_t index, uint64_t sequence) {
+    size_t at = 0;
+    world_.servers[index].disk->Remove(FileWith(world_.servers[index], sequence, at));
+  }
+  // Returns whether there is such a message.
+  bool Get(uint64_t sequence) {
+    ClusterWorld::Reply reply;
+    EXPECT_TRUE(world_.Await([&] {
+      reply = world_.Ask("$JS.API.STREAM.MSG.GET.S", R"({"seq":)" + std::to_string(sequence) + "}");
+      return reply.Has("\"message\"") || reply.Has("no message found");
+    }));
+    return reply.Has("\"message\"");
+  }
+  std::string Info() { return world_.Ask("$JS.API.STREAM.INFO.S").body; }
+  void ExpectNoLoss(uint64_t count = kCount) {
+    ASSERT_TRUE(BecomeEqual());
+    EXPECT_EQ(Messages(), count);
+    EXPECT_THAT(Info(), Not(HasSubstr("lost")));
+    EXPECT_THAT(world_.log, Not(HasSubstr("goes on with")));
+  }
+  // Only the third server has message 60.
+  void StartTwoThatLackTheLast() {
+    Fill();
+    StopAll();
+    Spoil(0, 60);
+    Spoil(1, 60);
+    Spoil(2, 59);
+    world_.servers[0].Start();
+    world_.servers[1].Start();
+    world_.Pass(120'000);
+    ASSERT_EQ(world_.LeaderOf("S"), nullptr);
+    ASSERT_THAT(world_.log, HasSubstr("waits for " + world_.servers[2].name));
+  }
+};
+
+TEST_F(Mending, EachMessageComesFromAReplicaThatHasIt) {
+  Fill();
+  StopAll();
+  // A read finds the first three, and the start the others.
+  Spoil(0, 5);
+  Spoil(1, 15);
+  Spoil(2, 25);
+  Spoil(0, 58);
+  Spoil(1, 58);
+  RemoveBlock(2, 35);
+  for (Server& server : world_.servers) server.Start();
+  for (const uint64_t sequence : {5U, 15U, 25U, 35U, 58U}) EXPECT_TRUE(Get(sequence));
+  ExpectNoLoss();
+  EXPECT_EQ(Publish("next"), kCount + 1);
+}
+
+TEST_F(Mending, TwoThatHaveEverythingNeedNoThird) {
+  Fill();
+  // Hand-overs would leave one behind, which cannot tell a lost message from a removed one.
+  for (Server& server : world_.servers) server.Kill(false);
+  RemoveBlock(0, 5);
+  RemoveBlock(1, 35);
+  world_.servers[0].Start();
+  world_.servers[1].Start();
+  EXPECT_TRUE(Get(5) && Get(35));
+  ASSERT_TRUE(world_.StartAll());
+  ExpectNoLoss();
+}
+
+TEST_F(Mending, NothingIsGivenUpWhileAReplicaIsAway) {
+  StartTwoThatLackTheLast();
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_TRUE(Get(59) && Get(60));
+  ExpectNoLoss();
+}
+
+TEST_F(Mending, TheRemovalOfThatServerGivesItsMessagesUp) {
+  StartTwoThatLackTheLast();
+  const std::string peer = R"({"peer":")" + world_.servers[2].name + "\"}";
+  ASSERT_TRUE(
+      world_.Ask("$JS.API.SERVER.REMOVE", peer, {}, ClusterWorld::kSystemAccount).Has("success"));
+  EXPECT_FALSE(Get(60));
+  EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[60])"));
+}
+
+TEST_F(Mending, WhatAllLackIsReportedByEachLeader) {
+  Fill();
+  StopAll();
+  for (size_t index = 0; index < 3; ++index) {
+    Spoil(index, 7);
+    Spoil(index, 57);
+    Spoil(index, 20 + index);
+  }
+  ASSERT_TRUE(world_.StartAll());
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_THAT(world_.log, HasSubstr("goes on with 58 of 60 messages"));
+  for (int round = 0; round < 2; ++round) {
+    Stop(Leader());
+    ASSERT_TRUE(world_.StartAll() && BecomeEqual());
+    EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[7,57])"));
+  }
+}
+
+TEST_F(Mending, ARemovedMessageStaysRemoved) {
+  Fill();
+  ASSERT_TRUE(
+      world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3,"no_erase":true})").Has("success"));
+  world_.Pass(30'000);
+  StopAll();
+  size_t at = 0;
+  std::string text;
+  const std::string path = FileWith(world_.servers[0], 3, at);
+  ASSERT_TRUE(world_.servers[0].disk->ReadIfPresent(path, SIZE_MAX, text));
+  world_.servers[0].disk->Truncate(path, text.size() - store::RecordBytes({}, {}, {}));
+  Spoil(1, 15);
+  Spoil(2, 25);
+  for (Server& server : world_.servers) server.Start();
+  EXPECT_TRUE(Get(15) && Get(25));
+  ExpectNoLoss(kCount - 1);
+  EXPECT_FALSE(Get(3));
+}
+
+TEST_F(Mending, AReplicaThatHasLostItsLogStillGivesItsMessages) {
+  Fill();
+  StopAll();
+  RemoveBlock(0, 25);
+  RemoveBlock(1, 25);
+  store::SimulatedDisk& disk = *world_.servers[2].disk;
+  for (const std::string& path : disk.Files()) {
+    if (path.starts_with("raft/") && path.ends_with(".log")) disk.Remove(path);
+  }
+  for (Server& server : world_.servers) server.Start();
+  EXPECT_TRUE(Get(25));
+  ExpectNoLoss();
+}
+
+TEST_F(Mending, AKillAtAnyMomentLosesNothing) {
+  Fill();
+  StopAll();
+  for (size_t index = 0; index < 3; ++index) RemoveBlock(index, 5 + 20 * index);
+  const auto has_draft = [](Server& server) {
+    return server.Find("S") != nullptr && server.Find("S")->group().is_leader() &&
+           std::ranges::any_of(server.disk->Files(), [](const std::string& path) {
+             return path.ends_with("unfinished");
+           });
+  };
+  for (Server& server : world_.servers) server.Start();
+  for (uint64_t delay_ms = 0; delay_ms < 30; delay_ms += 2) {
+    if (!world_.Await([&] { return std::ranges::any_of(world_.servers, has_draft); }, 15'000))
+      break;
+    Server& mender = *std::ranges::find_if(world_.servers, has_draft);
+    world_.Pass(delay_ms);
+    mender.Kill(true);
+    mender.Start();
+  }
+  ExpectNoLoss();
+}
+
+TEST_F(Mending, TheOnlyReplicaNamesWhatItHasLost) {
+  Fill(R"("num_replicas":1)");
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3})").Has("success"));
+  Server& holder = Leader();
+  Stop(holder);
+  Spoil(IndexOf(holder), 58);
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_FALSE(Get(58));
+  EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[58])"));
+}
+
+note::Piece PieceOf(note::Piece::Standing standing, const std::vector<uint64_t>& sequences) {
+  EntryWriter messages;
+  for (const uint64_t sequence : sequences) messages.Add(op::Append{{sequence, 1, "s", "", "x"}});
+  return {.last = UINT64_MAX, .standing = standing, .messages = messages.Take()};
+}
+
+TEST(PieceMerge, AReplicaThatIsBehindAddsOnlyWhatIsMissed) {
+  using Standing = note::Piece::Standing;
+  std::vector pieces = {PieceOf(Standing::kCurrent, {1}), PieceOf(Standing::kBehind, {2, 3, 4})};
+  pieces[0].unreadable = {2, 5};
+  std::optional<MergedPiece> merged = MergePieces(pieces, {.last_sequence = 9});
+  EXPECT_EQ(merged->messages, PieceOf({}, {1, 2}).messages);
+  EXPECT_EQ(merged->unreadable, std::vector<uint64_t>{5});
+  EXPECT_TRUE(merged->has_declined);
+  const std::vector<SequenceRange> doubtful = {{4, 8}};
+  merged = MergePieces(pieces, {.last_sequence = 9, .doubtful = doubtful});
+  EXPECT_EQ(merged->messages, PieceOf({}, {1, 2, 4}).messages);
+  pieces[1].messages = "\xFF";
+  EXPECT_FALSE(MergePieces(pieces, {.last_sequence = 9}));
+}
+
+}  // namespace
+}  // namespace martlet::jetstream
