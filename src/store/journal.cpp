@@ -1,6 +1,7 @@
 #include "store/journal.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstring>
 #include <map>
 #include <mutex>
@@ -35,12 +36,16 @@ std::string JournalPath(const std::string& directory, uint64_t generation) {
   return directory + (generation % 2 == 0 ? "/0" : "/1");
 }
 
+bool IsIntact(const FoundBatch& batch) {
+  return std::ranges::all_of(batch.entries,
+                             [](const JournalEntry& entry) { return entry.Matches(entry.bytes); });
+}
+
 RedoPlan PlanRedo(const std::vector<FoundBatch>& batches, ReplayReport& report) {
-  const auto is_intact = [](const JournalEntry& entry) { return entry.Matches(entry.bytes); };
   RedoPlan plan;
   for (size_t i = 0; i < batches.size(); ++i) {
     const FoundBatch& batch = batches[i];
-    const bool intact = std::all_of(batch.entries.begin(), batch.entries.end(), is_intact);
+    const bool intact = IsIntact(batch);
     const bool is_last = i + 1 == batches.size();
     // A batch that could not be written leaves its number to the next one.
     if (is_last ? !intact : batches[i + 1].number <= batch.number) continue;
@@ -51,7 +56,7 @@ RedoPlan PlanRedo(const std::vector<FoundBatch>& batches, ReplayReport& report) 
       if (entry.bytes.empty()) {
         plan.erase(entry.path);
       } else {
-        plan[entry.path].push_back({entry, intact || is_intact(entry)});
+        plan[entry.path].push_back({entry, intact || entry.Matches(entry.bytes)});
       }
     }
   }
@@ -75,26 +80,76 @@ bool RedoFile(Disk& disk, const std::string& path, const std::vector<Redo>& chan
   return file->Sync();
 }
 
-bool RedoAll(Disk& disk, const std::string& directory, JournalState state, uint64_t below,
-             ReplayReport& report) {
+// Where the next batch of a journal would go.
+struct JournalEnd {
+  JournalState state;
+  uint64_t number = 0;
+  uint64_t offset = 0;
+};
+
+// Twice, because a replay that missed it would overwrite what the files have got since.
+bool RevokeAll(Disk& disk, const std::string& directory, const JournalEnd& end,
+               const std::vector<std::string_view>& paths) {
+  if (paths.empty()) return true;
+  JournalBatch revocation;
+  for (const std::string_view path : paths) revocation.Add(path, 0, {});
+  std::string first;
+  std::string second;
+  revocation.Encode(end.number, end.offset, end.state.seed(), first);
+  revocation.Encode(end.number + 1, end.offset + first.size(), end.state.seed(), second);
+  const std::unique_ptr<File> file =
+      disk.OpenToOverwrite(JournalPath(directory, end.state.generation));
+  return file != nullptr && file->WriteDurably(end.offset, first + second);
+}
+
+// Returns whether all files have their changes. If not, the journal has only those that the report
+// lists.
+bool RedoEach(Disk& disk, const std::string& directory, const RedoPlan& plan, const JournalEnd& end,
+              ReplayReport& report) {
+  std::vector<std::string_view> done;
+  for (const auto& [path, changes] : plan) {
+    const std::string own(path);
+    bool is_done = false;
+    // A full disk gives up its reserve at the first failure.
+    for (int tries = 0; tries < 2 && !is_done; ++tries) is_done = RedoFile(disk, own, changes);
+    is_done ? done.push_back(path) : (void)report.unapplied.emplace(own, disk.error());
+  }
+  if (done.size() == plan.size()) return true;
+  if (RevokeAll(disk, directory, end, done)) return false;
+  for (const std::string_view path : done) report.unapplied.emplace(path, disk.error());
+  return false;
+}
+
+enum class Redone : uint8_t { kAll, kSome, kFailed };
+
+// A journal that is in use has a `below`, and is replayed whole or not at all.
+Redone RedoAll(Disk& disk, const std::string& directory, JournalState state,
+               std::optional<uint64_t> below, ReplayReport& report) {
   std::array<std::string, 2> texts;
   std::vector<FoundBatch> batches;
+  JournalEnd end;
   for (std::string& text : texts) {
     const std::string path = JournalPath(directory, state.generation);
     const std::unique_ptr<File> file = disk.Open(path, Disk::Mode::kExisting);
     // A torn batch that only the page cache has whole must not be replayed in part.
     if (file == nullptr ? !disk.IsMissing(path) : !file->Sync() || !file->Read(0, SIZE_MAX, text)) {
-      return false;
+      return Redone::kFailed;
     }
     for (FoundBatch& batch : JournalBatch::FindAll(text, state.seed())) {
-      if (batch.number < below) batches.push_back(std::move(batch));
+      if (below && batch.number >= *below) continue;
+      end = {state, batch.number, batch.end};
+      batches.push_back(std::move(batch));
     }
     ++state.generation;
   }
-  for (const auto& [path, changes] : PlanRedo(batches, report)) {
-    if (!RedoFile(disk, std::string(path), changes)) return false;
+  // A torn batch leaves its number to the next one.
+  if (!batches.empty() && IsIntact(batches.back())) ++end.number;
+  const RedoPlan plan = PlanRedo(batches, report);
+  if (!below) return RedoEach(disk, directory, plan, end, report) ? Redone::kAll : Redone::kSome;
+  for (const auto& [path, changes] : plan) {
+    if (!RedoFile(disk, std::string(path), changes)) return Redone::kFailed;
   }
-  return true;
+  return Redone::kAll;
 }
 
 // Both files end at once, by an empty state: the older one alone would bring back what the newer
@@ -108,20 +163,22 @@ bool RemoveJournal(Disk& disk, const std::string& directory, Checkpoint& state) 
   return true;
 }
 
-// Replays the batches below a number.
-bool RecoverOne(Disk& disk, const std::string& directory, uint64_t below, ReplayReport& report) {
+// Replays the batches below a number, or all.
+Redone RecoverOne(Disk& disk, const std::string& directory, std::optional<uint64_t> below,
+                  ReplayReport& report) {
   if (disk.IsMissing(JournalPath(directory, 0)) && disk.IsMissing(JournalPath(directory, 1))) {
-    return true;
+    return Redone::kAll;
   }
   Checkpoint checkpoint(disk, directory + "/state");
   std::string text;
   if (!checkpoint.Load(text)) ++report.damaged_batches;
-  if (checkpoint.refused()) return false;
+  if (checkpoint.refused()) return Redone::kFailed;
   if (JournalState state; text.size() == sizeof state) {
     std::memcpy(&state, text.data(), sizeof state);
-    if (!RedoAll(disk, directory, state, below, report)) return false;
+    const Redone redone = RedoAll(disk, directory, state, below, report);
+    if (redone != Redone::kAll) return redone;
   }
-  return RemoveJournal(disk, directory, checkpoint);
+  return RemoveJournal(disk, directory, checkpoint) ? Redone::kAll : Redone::kFailed;
 }
 
 std::string DirectoryOf(unsigned shard) {
@@ -132,19 +189,39 @@ std::string DirectoryOf(unsigned shard) {
 
 }  // namespace
 
+std::string ReplayReport::ErrorIn(const std::string& directory) const {
+  const std::string prefix = directory + "/";
+  const auto found = unapplied.lower_bound(prefix);
+  if (found == unapplied.end() || !found->first.starts_with(prefix)) return {};
+  return found->second.empty() ? "cannot write " + found->first : found->second;
+}
+
 Journal::Journal(Disk& disk, uint64_t seed, size_t file_bytes, unsigned shard)
-    : disk_(disk), random_(seed), file_bytes_(file_bytes), directory_(DirectoryOf(shard)) {}
+    : disk_(disk),
+      random_(seed),
+      file_bytes_(file_bytes),
+      shard_(shard),
+      directory_(DirectoryOf(shard)) {}
 
 std::optional<ReplayReport> Journal::Recover(Disk& disk) {
-  ReplayReport report;
-  if (!RecoverOne(disk, kJournalDirectory, UINT64_MAX, report)) return std::nullopt;
   const auto names = disk.ReadDirectory(kJournalDirectory);
   if (!names) return std::nullopt;
+  std::vector<unsigned> numbers = {0};
   for (const std::string& name : *names) {
-    if (name.starts_with(kShardPrefix) &&
-        !RecoverOne(disk, std::string(kJournalDirectory) + "/" + name, UINT64_MAX, report)) {
-      return std::nullopt;
-    }
+    if (!name.starts_with(kShardPrefix)) continue;
+    unsigned number = 0;
+    std::from_chars(name.data() + kShardPrefix.size(), name.data() + name.size(), number);
+    if (number != 0) numbers.push_back(number);
+  }
+  return RecoverAgain(disk, numbers);
+}
+
+std::optional<ReplayReport> Journal::RecoverAgain(Disk& disk, const std::vector<unsigned>& left) {
+  ReplayReport report;
+  for (const unsigned number : left) {
+    const Redone redone = RecoverOne(disk, DirectoryOf(number), std::nullopt, report);
+    if (redone == Redone::kFailed) return std::nullopt;
+    if (redone == Redone::kSome) report.left.push_back(number);
   }
   return report;
 }
@@ -249,6 +326,7 @@ bool Journal::HasRoom(size_t bytes) {
 
 bool Journal::Begin() {
   needs_replay_ = true;  // which removes what a failure leaves
+  if (first_number_ != nullptr) directory_ = DirectoryOf(*first_number_ + shard_);
   secret_ = random_.Next();
   state_.emplace(disk_, directory_ + "/state");
   if (!disk_.MakeDirectory(kJournalDirectory) || !disk_.SyncDirectory(".")) return false;
@@ -290,9 +368,10 @@ bool Journal::SaveState(uint64_t oldest) {
 bool Journal::Replay() {
   AwaitApplied();
   (void)disk_.FinishSync();
-  // A batch that failed may be whole in the page cache alone.
+  // A batch that failed may be whole in the page cache alone. Without a state, the directory may
+  // be that of a journal that was left.
   ReplayReport report;
-  if (!RecoverOne(disk_, directory_, number_, report)) return false;
+  if (state_ && RecoverOne(disk_, directory_, number_, report) != Redone::kAll) return false;
   Reset();
   return true;
 }

@@ -2,14 +2,17 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <absl/functional/function_ref.h>
 
@@ -26,6 +29,12 @@ namespace martlet::store {
 struct ReplayReport {
   uint64_t batches = 0;
   uint64_t damaged_batches = 0;  // were durable once, and have wrong bytes now or are missing
+  /// The files that lack changes, each with the error. Nobody else may change or read them.
+  std::map<std::string, std::string> unapplied = {};
+  std::vector<unsigned> left = {};  // the numbers of the journals that keep those changes
+
+  /// That of a file in this directory; empty: there is none.
+  std::string ErrorIn(const std::string& directory) const;
 };
 
 /// Makes changes of any number of files durable with one write, all of them or none.
@@ -48,7 +57,8 @@ struct ReplayReport {
 /// the turn or when the batch before it is durable.
 ///
 /// Each stream shard has a journal of its own, in `journal/shard-N` unless it is the first. No file
-/// is in two of them, because a start replays and removes all.
+/// is in two of them, because a start replays and removes all. A journal with changes that a file
+/// refuses stays instead, and revokes all its other changes. The shards then take higher numbers.
 ///
 /// Thread:     one, with any number of fibers.
 /// Invariants: committed changes are written to their files before the journal drops them.
@@ -66,8 +76,13 @@ class Journal {
   Journal& operator=(const Journal&) = delete;
 
   /// Replays what earlier journals have left, syncs the files and removes the journals. It may be
-  /// interrupted and repeated. Nothing: the disk refused.
+  /// interrupted and repeated. Nothing: the disk refused to read or remove a journal.
   static std::optional<ReplayReport> Recover(Disk& disk);
+  /// The same for those that are `left`, while others may be in use.
+  static std::optional<ReplayReport> RecoverAgain(Disk& disk, const std::vector<unsigned>& left);
+  /// Its number is this one plus that of its shard, as of each time that it begins its files. It
+  /// must be above those that are left.
+  void set_first_number(const std::atomic<unsigned>& first) { first_number_ = &first; }
 
   /// Copies a change. One that is not `urgent` may wait for a later batch. The fiber must not
   /// wait for anything between its first Add() and its Commit().
@@ -132,7 +147,9 @@ class Journal {
   Disk& disk_;
   base::Random random_;
   const size_t file_bytes_;
-  const std::string directory_;
+  const unsigned shard_;
+  const std::atomic<unsigned>* first_number_ = nullptr;
+  std::string directory_;
   base::FiberMutex writing_lock_;    // for all that uses the disk
   std::optional<Checkpoint> state_;  // nothing: the journal has no files
   uint64_t secret_ = 0;

@@ -66,7 +66,8 @@ std::optional<FoundBatch> ReadBatch(std::string_view file, size_t at, uint32_t s
       file.substr(is_first ? at + sizeof head : at - head.table_bytes, head.table_bytes);
   if (ChecksumOf(head, table, seed) != head.checksum) return std::nullopt;
   end = head.end;
-  return FoundBatch{head.number, ReadTable(table, file.substr(0, end).substr(head.begin + frame))};
+  return FoundBatch{head.number, ReadTable(table, file.substr(0, end).substr(head.begin + frame)),
+                    end};
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ struct JournalEntry {
 struct FoundBatch {
   uint64_t number = 0;
   std::vector<JournalEntry> entries;
+  uint64_t end = 0;  // its offset in the file
 };
 
 /// Collects changes and encodes them as whole pages, little endian:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "jetstream/headers.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/offload/stream_offload.h"
 #include "jetstream/replication/cluster.h"
@@ -22,6 +23,26 @@ const char* LackForOffloaded(const OffloadState& offload, const ServerRecord& se
   return offload.folder().has_object_keys && !server.has_object_keys
              ? "needs an upgrade to read the keys of its objects"
              : nullptr;
+}
+
+// Replicas of all releases learn ids only from messages, so each removed one in [from, end) comes
+// and goes once more, with nothing but its id. False: the piece is full, and some are left.
+bool CopyRemovedIds(const RecentIds& ids, uint64_t from, uint64_t end, uint64_t bytes,
+                    EntryWriter& messages) {
+  // A member that is short of memory asks for no bytes, and should not wait for the sake of ids.
+  if (from >= end || bytes == 0 || ids.empty() || ids.newest().sequence < from) return true;
+  bool fits = true;
+  ids.ForEachAfter(from - 1, [&](const RecentIds::Id& id) {
+    if (id.sequence >= end) return false;
+    fits = messages.size() < bytes;
+    if (!fits) return false;
+    std::string headers;
+    AddHeader(headers, "Nats-Msg-Id", id.text);
+    messages.Add(op::Append{{id.sequence, id.time_ns, "_", headers, {}}});
+    messages.Add(op::Remove{id.sequence});
+    return true;
+  });
+  return fits;
 }
 
 }  // namespace
@@ -65,8 +86,13 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   const store::SubjectFilter all;
   EntryWriter messages;
   Slice slice(strand_);
-  uint64_t at = log.Next(all, std::max<uint64_t>(request.next, 1));
-  for (; at != 0 && messages.size() < bytes; at = log.Next(all, at + 1)) {
+  bool is_complete = false;
+  for (uint64_t from = std::max<uint64_t>(request.next, 1), at = 0;; from = at + 1) {
+    at = log.Next(all, from);
+    const uint64_t end = at != 0 ? at : log.state().last_sequence + 1;
+    if (!CopyRemovedIds(replica_.store().recent_ids(), from, end, bytes, messages)) break;
+    is_complete = at == 0;
+    if (is_complete || messages.size() >= bytes) break;
     store::StoredMessage message;
     if (!log.ReadHead(at, message)) {
       // Its removal, if it comes to that, must be committed first.
@@ -91,7 +117,7 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   const bool is_sound =
       replica_.leads() || (copy.index == applied && replica_.store().has_expected_totals());
   if (is_sound) copy.first_sequence = log.state().first_sequence;
-  if (at == 0) {
+  if (is_complete) {
     copy.rest = replica_.store().Record();
     copy.rest->replica->member.set_position(replica_.group().applied());
     // 0 lets the receiver share the claims. Those of a copied store are foreign to it as well.

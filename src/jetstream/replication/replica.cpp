@@ -267,6 +267,7 @@ uint64_t Replica::ForgetOldIds() {
   const int64_t window_ns = store_->config().duplicate_window_ns;
   const int64_t old_ns = After(strand_.now(), -window_ns);
   recent.ForgetUpTo(old_ns, kSliceSteps);
+  store_->RemoveOldIds();
   if (!recent.empty() && recent.oldest().time_ns <= old_ns) return now() + 1;
   return now() +
          static_cast<uint64_t>(std::clamp(window_ns, kSecondNs, kLongestNs) / kMillisecondNs);

@@ -101,7 +101,10 @@ class Replica final : public CommitPath {
   void ApplyCommitted();
   /// Where the operations of its Stream go; null: none runs.
   void RecordInto(EntryBuilder* entry) { entry_ = entry; }
-  void SwapStore(std::unique_ptr<ReplicaStore>& other) { store_.swap(other); }
+  void SwapStore(std::unique_ptr<ReplicaStore>& other) {
+    store_.swap(other);
+    ids.Start();
+  }
   /// Among the streams and reservations of this server.
   void List();
   void Report(base::LogLevel level, const std::string& text) const;

@@ -108,7 +108,43 @@ bool ReplicaStore::Load() {
   SetLog(std::move(log));
   is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) &&
                !log_->Load(context_.engine.LoadScratchBytes()).unreadable;
+  is_loaded_ = is_loaded_ && LoadIds();
   return is_loaded_ && ApplyUnwritten();
+}
+
+bool ReplicaStore::LoadIds() {
+  if (id_files_ != nullptr) return true;
+  auto files = std::make_unique<IdFiles>(context_, *files_);
+  RecentIds saved;
+  const uint64_t last = written_.last_sequence;
+  if (!files->Load(last, OldIdsNs(), recent_ids_.empty() ? &saved : nullptr)) return false;
+  if (!saved.empty()) {
+    // Damage and earlier releases leave gaps. IdRecall finds the ids before the first.
+    const store::ReadCheck reads(*log_);
+    RecentIds all;
+    RecallIds(context_, *log_, saved.oldest().sequence, last + 1, saved, all);
+    if (reads.failed()) return false;
+    recent_ids_.AddChunks(all.TakeChunks());
+  }
+  id_files_ = std::move(files);
+  return true;
+}
+
+// After the checkpoint, the Raft log no longer has them.
+bool ReplicaStore::SaveIds() {
+  if (id_files_ == nullptr) id_files_ = std::make_unique<IdFiles>(context_, *files_);
+  const uint64_t last = head_.totals.last_sequence;
+  return id_files_->Gather(recent_ids_, last, last, OldIdsNs()) && id_files_->Write(true);
+}
+
+void ReplicaStore::TakeIds(RecentIds& ids, std::unique_ptr<IdFiles> files) {
+  recent_ids_.AddChunks(ids.TakeChunks());
+  id_files_ = std::move(files);
+  if (files_ != nullptr) (void)SaveIds();  // or the next checkpoint does
+}
+
+void ReplicaStore::RemoveOldIds() {
+  if (id_files_ != nullptr) id_files_->RemoveOld(OldIdsNs());
 }
 
 bool ReplicaStore::ApplyUnwritten() {
@@ -158,9 +194,9 @@ bool ReplicaStore::RaiseFormat() {
 }
 
 void ReplicaStore::RememberId(const store::StoredMessage& message) {
-  if (part_ == Part::kLog &&
-      (!adds_copied_ || message.time_ns <= After(context_.now(), -config_.duplicate_window_ns)))
-    return;
+  if (part_ == Part::kLog && (!adds_copied_ || message.time_ns <= OldIdsNs())) return;
+  // Entries may repeat what a copy has brought.
+  if (!recent_ids_.empty() && message.sequence <= recent_ids_.newest().sequence) return;
   const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
   if (!id.empty()) recent_ids_.Add(id, message.sequence, message.time_ns);
 }
@@ -313,7 +349,7 @@ bool ReplicaStore::Write() { return has_uncommitted() ? CommitSavepoint() : Comm
 
 bool ReplicaStore::Save(bool twice) {
   if (files_ == nullptr) return true;
-  if (!RaiseFormat() || !CommitLog(true)) return false;
+  if (!RaiseFormat() || !CommitLog(true) || !SaveIds()) return false;
   const StreamRecord record = Record();
   // Damage to one file must not cost objects whose blocks have lost their bodies.
   if (!(twice                 ? files_->Save(record)

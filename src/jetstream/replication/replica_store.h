@@ -17,6 +17,7 @@
 #include "jetstream/replication/entry.h"
 #include "jetstream/replication/entry_payload.h"
 #include "jetstream/sources/source_positions.h"
+#include "jetstream/stream/id_files.h"
 #include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream_files.h"
 #include "jetstream/stream_catalog.h"
@@ -66,8 +67,12 @@ class ReplicaStore final : private EntryReader {
   }
   StreamRecord Record() const;
   OffloadState& offload() { return offload_; }
-  /// Of the entries that it has applied in this run.
+  /// Of the entries that it has applied. A checkpoint saves the new ones, and Load() reads them
+  /// unless an upgrade has brought some.
   RecentIds& recent_ids() { return recent_ids_; }
+  /// From the stream whose log it has taken over.
+  void TakeIds(RecentIds& ids, std::unique_ptr<IdFiles> files);
+  void RemoveOldIds();
   /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
   /// called then.
   bool is_loaded() const { return is_loaded_; }
@@ -165,6 +170,9 @@ class ReplicaStore final : private EntryReader {
   /// So much is worth a write.
   size_t WriteBytes() const;
   bool RaiseFormat();
+  int64_t OldIdsNs() const { return After(context_.now(), -config_.duplicate_window_ns); }
+  bool LoadIds();
+  bool SaveIds();
   void RememberId(const store::StoredMessage& message);
   void AppendStubs();
   bool CommitLog(bool sync);
@@ -183,6 +191,7 @@ class ReplicaStore final : private EntryReader {
 
   bool adds_copied_ = false;
   const std::unique_ptr<StreamFiles> files_;
+  std::unique_ptr<IdFiles> id_files_;  // null without files, and until they are loaded
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;
   bool is_loaded_ = true;

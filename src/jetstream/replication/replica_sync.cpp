@@ -245,13 +245,16 @@ class ReplicaSync {
       files->RemovePlainParts();
     }
     std::shared_ptr<store::MessageLog> log = stream.storage().shared_log();
+    RecentIds ids;
+    ids.AddChunks(stream.recent_ids().TakeChunks());
+    std::unique_ptr<IdFiles> id_files = stream.storage().TakeIdFiles();
     Leadership::Unload(strand_);
     // Or it would rely on the journal for the writes whose sync has failed.
     if (files != nullptr) log->LeaveJournal();
-    strand_.SetReplica(std::make_unique<Replica>(
-        cluster_, strand_,
-        std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files),
-                                       std::move(log))));
+    auto store = std::make_unique<ReplicaStore>(strand_, std::move(record), std::move(files),
+                                                std::move(log));
+    store->TakeIds(ids, std::move(id_files));
+    strand_.SetReplica(std::make_unique<Replica>(cluster_, strand_, std::move(store)));
     return Synced::kDone;
   }
 
@@ -291,11 +294,9 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
   KeptStream* const kept = FindKept(strand, record);
   if (kept != nullptr) ResumeConsumers(*kept, record);
   auto store = std::make_unique<ReplicaStore>(strand, std::move(record), std::move(files));
+  if (kept != nullptr) ResumeIds(*kept, *store);
   if (!store->Load()) return strand.disk->error();
-  if (kept != nullptr) {
-    ResumeIds(*kept, *store);
-    ForgetKept(strand);
-  }
+  if (kept != nullptr) ForgetKept(strand);
   if (strand.stream != nullptr) SetAside(strand);
   strand.SetReplica(std::make_unique<Replica>(cluster, strand, std::move(store)));
   cluster.syncs().WantSync(strand.replica->key());

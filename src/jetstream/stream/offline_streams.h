@@ -12,12 +12,13 @@
 #include <vector>
 
 #include "jetstream/api_error.h"
+#include "jetstream/stream/left_journals.h"
 
 namespace martlet::jetstream {
 
 struct OfflineStream {
   std::string id;       // of its directory; empty: the list of all streams cannot be read
-  std::string account;  // empty if its configuration cannot be read, like the next two
+  std::string account;  // empty if no file tells, like the next two
   std::string name;
   std::vector<std::string> subjects;
   std::string reason;
@@ -49,6 +50,8 @@ class OfflineStreams {
   std::optional<OfflineStream> Find(const std::string& account, std::string_view name) const;
   /// The error for a request about a name that Find() finds; else none.
   ApiError Check(const std::string& account, std::string_view name) const;
+  /// They keep streams offline.
+  LeftJournals& journals() { return journals_; }
 
  private:
   using Key = std::tuple<std::string, std::string, std::string>;
@@ -58,6 +61,7 @@ class OfflineStreams {
   std::map<Key, OfflineStream> streams_;
   std::map<std::string, Key> keys_;  // by id
   std::atomic<size_t> size_{0};
+  LeftJournals journals_;
 };
 
 }  // namespace martlet::jetstream

@@ -269,8 +269,10 @@ void RecentIds::ForEach(absl::FunctionRef<void(const Id&)> visit) const {
 void RecentIds::ForEachAfter(uint64_t sequence, absl::FunctionRef<bool(const Id&)> visit) const {
   if (ids_ == nullptr) return;
   const std::deque<std::string>& chunks = ids_->chunks;
-  for (size_t at = 0; at < chunks.size(); ++at) {
-    if (at + 1 < chunks.size() && HeadOfIds(chunks[at + 1]).sequence <= sequence) continue;
+  const auto behind = std::partition_point(
+      chunks.begin() + 1, chunks.end(),
+      [&](const std::string& chunk) { return HeadOfIds(chunk).sequence <= sequence; });
+  for (auto at = static_cast<size_t>(behind - chunks.begin()) - 1; at < chunks.size(); ++at) {
     size_t offset = at == 0 ? ids_->oldest : sizeof(IdChunkHead);
     for (Id id; ReadRecentId(chunks[at], offset, id);) {
       if (id.sequence > sequence && !visit(id)) return;

@@ -101,7 +101,7 @@ void Stream::Update(StreamConfig config) {
   Configure();
   if (config_.is_hidden()) return;
   if (was_hidden) {
-    Recall(0);  // the ids have come with the pages
+    Recall(0, {});  // the ids have come with the pages
     retention_.CatchUp();
     for (const auto& [name, consumer] : consumers_) consumer->WantDelivery();
   }
@@ -159,7 +159,10 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers, uint6
   // A replica brings the positions in its sources with it.
   if (std::string error = context_.commits->has_log() ? "" : sources_.Recover(); !error.empty())
     return error;
-  Recall(ids_up_to == log_.state().last_sequence ? 0 : context_.earlier_ids_from);
+  const bool gets_ids = ids_up_to == log_.state().last_sequence;
+  RecentIds saved;
+  if (!storage_.LoadIds(gets_ids ? nullptr : &saved)) return context_.disk->error();
+  Recall(gets_ids ? 0 : context_.earlier_ids_from, saved);
   if (reads.failed()) return context_.disk->error();
   if (std::string error = consumers_.Load(consumers); !error.empty()) return error;
   // Only now is it known which messages are needed.
@@ -177,21 +180,17 @@ std::string Stream::TakeOver(const std::vector<ConsumerRecord>& consumers, uint6
 }
 
 // What stands in the headers of messages, and is asked for later.
-void Stream::Recall(uint64_t ids_end) {
+void Stream::Recall(uint64_t ids_end, const RecentIds& saved) {
   scheduler_.Recall();
-  store::StoredMessage message;
-  Slice slice(context_);
-  for (uint64_t at = log_.FromTime(context_.now() - config_.duplicate_window_ns);
-       (at = log_.NextWithHeaders(at, ids_end)) != 0; ++at) {
-    slice.YieldIfUsed();
-    ++context_.steps;
-    if (!log_.ReadHead(at, message)) continue;
-    const std::string_view id = HeaderOf(message.headers, "Nats-Msg-Id");
-    if (!id.empty()) writer_.ids().Add(id, at, message.time_ns);
-  }
+  RecentIds& ids = writer_.ids();
+  RecallIds(context_, log_, log_.FromTime(context_.now() - config_.duplicate_window_ns), ids_end,
+            saved, ids);
   writer_.IndexIds();
-  if (log_.ReadHead(log_.state().last_sequence, message)) {
+  const uint64_t last = log_.state().last_sequence;
+  if (store::StoredMessage message; log_.ReadHead(last, message)) {
     writer_.RecallLastId(HeaderOf(message.headers, "Nats-Msg-Id"));
+  } else if (!ids.empty() && ids.newest().sequence == last) {
+    writer_.RecallLastId(ids.newest().text);
   }
 }
 

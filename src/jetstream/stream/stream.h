@@ -67,6 +67,7 @@ class Stream {
   StreamStorage& storage() { return storage_; }
   const StreamStorage& storage() const { return storage_; }
   StreamIntake& intake() { return intake_; }
+  RecentIds& recent_ids() { return writer_.ids(); }
   StreamJobs& jobs() { return jobs_; }
   StreamExpiry& expiry() { return expiry_; }
   ConsumerSet& consumers() { return consumers_; }
@@ -184,7 +185,7 @@ class Stream {
 
   void Configure();
   void FollowMove(bool was_serving);
-  void Recall(uint64_t ids_end);
+  void Recall(uint64_t ids_end, const RecentIds& saved);
   void ReportUsage();
   void Erase(uint64_t sequence, std::string_view subject, bool lasting);
 

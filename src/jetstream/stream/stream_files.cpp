@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "jetstream/consumer/consumer_state.h"
+#include "jetstream/stream/id_files.h"
 #include "json/writer.h"
 #include "s2/crc32c.h"
 #include "store/block_conversion.h"
+#include "store/journal.h"
 #include "store/trash.h"
 
 namespace martlet::jetstream {
@@ -90,8 +92,17 @@ bool StreamFiles::MarkEncrypted() {
 }
 
 bool StreamFiles::Encrypt() {
+  // A later replay would write plain records into the new files.
+  const std::optional<store::ReplayReport> replay = store::Journal::Recover(disk_);
+  if (!replay || !name_file().Remove()) return false;
+  if (const std::string error = replay->ErrorIn(Path()); !error.empty()) {
+    disk_.SetError(error, 0);
+    return false;
+  }
   const auto consumers = Consumers();
-  if (!consumers || !store::EncryptBlocks(Blocks())) return false;
+  // The blocks take the plain files of ids away with their summaries.
+  if (!consumers || !IdFiles::Encrypt(disk_, Path()) || !store::EncryptBlocks(Blocks()))
+    return false;
   for (const std::string& id : *consumers) {
     store::Checkpoint consumer = Consumer(id);
     std::string text;
@@ -116,8 +127,11 @@ bool StreamFiles::MakeUnfinished() {
 bool StreamFiles::Finish() { return disk_.Remove(Path() + "/" + kUnfinished) && SyncNames(); }
 
 bool StreamFiles::Save(const StreamRecord& record) {
-  return SaveBoth(record) && SyncNames() && disk_.SyncDirectory(kStreams) &&
-         disk_.SyncDirectory(".");
+  if (!SaveBoth(record) || !SyncNames() || !disk_.SyncDirectory(kStreams) ||
+      !disk_.SyncDirectory("."))
+    return false;
+  SaveNames(record);
+  return true;
 }
 
 bool StreamFiles::SaveBoth(const StreamRecord& record) { return stream_.SaveTwice(TextOf(record)); }
@@ -140,7 +154,9 @@ void StreamFiles::RemovePlainParts() {
 std::optional<StreamRecord> StreamFiles::Load() {
   std::string text;
   std::optional<StreamRecord> record;
-  if (!stream_.Load(text) && text.empty()) return record;
+  const bool has_text = stream_.Load(text) || !text.empty();
+  is_unread_ = !has_text && stream_.refused();
+  if (!has_text) return record;
   record.emplace();
   if (!ReadFields(text, {.strict = false}, *record).empty()) record.reset();
   return record;
@@ -151,10 +167,15 @@ std::unique_ptr<store::BlockFiles> StreamFiles::Blocks(size_t block_bytes) const
 }
 
 bool StreamFiles::Remove() {
+  if (is_unread_) {
+    disk_.SetError(read_error(), 0);
+    return false;
+  }
   const std::string away = std::string(kDeleted) + "/" + id_;
   if (!disk_.MakeDirectory(kDeleted) || !disk_.Rename(Path(), away)) return disk_.IsMissing(Path());
   // If a crash can undo the rename, the stream must come back whole.
   if (disk_.SyncDirectory(kStreams)) disk_.Discard(away);
+  name_file().Remove();
   return true;
 }
 

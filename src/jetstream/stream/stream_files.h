@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "jetstream/stream/records.h"
+#include "jetstream/stream/stream_name_file.h"
 #include "store/block_files.h"
 #include "store/checkpoint.h"
 #include "store/disk.h"
@@ -46,7 +47,7 @@ class StreamFiles {
   /// Whether the stream is known to lack the mark of that.
   bool NeedsEncryption() const;
   /// Encrypts all its files; it may be interrupted and repeated. False: the disk says why.
-  /// REQUIRES: the disk has a cipher, the journal was replayed, and the stream is not loaded.
+  /// REQUIRES: the disk has a cipher, and no journal is in use.
   bool Encrypt();
 
   /// False: the disk says why.
@@ -64,6 +65,11 @@ class StreamFiles {
   /// Returns nothing if it is missing, damaged or unreadable. With a read_error(), a record may be
   /// outdated.
   std::optional<StreamRecord> Load();
+  /// For the time in which Load() fails. Save() does it too.
+  void SaveNames(const StreamRecord& record) const {
+    name_file().Save({record.account, record.config.name, record.config.subjects});
+  }
+  StreamNameFile name_file() const { return {disk_, id_}; }
   /// Whether Load() found the same record in both copies.
   bool copies_agree() const { return stream_.copies_agree(); }
   void MakeCopiesAgree();
@@ -73,7 +79,8 @@ class StreamFiles {
   std::optional<Stage> ReadStage() const;
   std::unique_ptr<store::BlockFiles> Blocks(
       size_t block_bytes = store::BlockFiles::kBlockBytes) const;
-  /// All at once, for good.
+  /// All at once, for good. It fails if Load() could read nothing: the stream may have objects in a
+  /// bucket, which nobody would know of afterwards.
   bool Remove();
 
   /// Nothing: the disk says why.
@@ -96,6 +103,7 @@ class StreamFiles {
   store::Disk& disk_;
   const std::string id_;
   store::Checkpoint stream_;
+  bool is_unread_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -14,18 +14,31 @@
 #include "jetstream/upgrade/kept_stream.h"
 
 namespace martlet::jetstream {
+namespace {
+
+// Damage to both copies is final, and frees the name. After an I/O error it stays taken.
+std::optional<StreamNames> NamesOf(const std::optional<StreamRecord>& record,
+                                   const StreamFiles& files, bool is_refused) {
+  if (record) return StreamNames{record->account, record->config.name, record->config.subjects};
+  return is_refused ? files.name_file().Load() : std::nullopt;
+}
+
+}  // namespace
 
 void StreamLoader::LoadAll() {
   ReadKept();
   Directory& directory = engine_.directory;
   store::Disk& disk = *engine_.disk;
+  engine_.journal->set_first_number(directory.offline().journals().first_free());
   const auto find = [&](Directory::IdsByShard& by_shard) {
     StreamFiles::RemoveRemains(disk);
-    const auto ids = StreamFiles::ListIds(disk);
+    const auto ids = ListIds();
     if (!ids) return KeepOffline({.reason = disk.error(), .may_have_any_name = true}, {});
     for (const std::string& id : *ids) {
-      const auto record = directory.shards() == 1 ? std::nullopt : StreamFiles(disk, id).Load();
-      by_shard[record ? directory.ShardOf(record->account, record->config.name) : 0].push_back(id);
+      StreamFiles files(disk, id);
+      const auto names =
+          directory.shards() == 1 ? std::nullopt : NamesOf(files.Load(), files, true);
+      by_shard[names ? directory.ShardOf(names->account, names->name) : 0].push_back(id);
     }
   };
   for (const std::string& id : directory.TakeIds(engine_.shard, find)) Load(id, nullptr);
@@ -147,8 +160,22 @@ void StreamLoader::KeepOffline(const OfflineStream& stream, const std::string& k
   if (!retry_timer_.armed()) engine_.timers.Arm(retry_timer_, retry_ms_);
 }
 
+std::optional<std::vector<std::string>> StreamLoader::ListIds() {
+  if (!engine_.directory.offline().journals().Find(*engine_.disk)) return std::nullopt;
+  auto ids = StreamFiles::ListIds(*engine_.disk);
+  if (ids) StreamNameFile::KeepOnly(*engine_.disk, *ids);
+  return ids;
+}
+
+std::string StreamLoader::CheckJournals(const StreamFiles& files, bool tries_again) {
+  LeftJournals& journals = engine_.directory.offline().journals();
+  if (tries_again && !journals.ReasonFor(files.Path()).empty())
+    (void)journals.Replay(*engine_.disk);
+  return journals.ReasonFor(files.Path());
+}
+
 std::optional<OfflineStream> StreamLoader::TryList() {
-  const auto ids = StreamFiles::ListIds(*engine_.disk);
+  const auto ids = ListIds();
   if (!ids) return OfflineStream{.reason = engine_.disk->error(), .may_have_any_name = true};
   for (const std::string& id : *ids) Load(id, &Strands::Current());
   return std::nullopt;
@@ -161,22 +188,28 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
   const std::optional<StreamFiles::Stage> stage = files->ReadStage();
   if (stage == StreamFiles::Stage::kUnfinished) return std::nullopt;
   OfflineStream offline = {.id = id, .reason = stage ? files->read_error() : engine_.disk->error()};
-  if (!record) {
+  const std::optional<StreamNames> names = NamesOf(record, *files, !offline.reason.empty());
+  if (!names) {
     offline.may_have_any_name = !offline.reason.empty();
     if (offline.may_have_any_name) return offline;
     if (stage == StreamFiles::Stage::kBegun) return std::nullopt;
     offline.reason = "both copies of its configuration are damaged or missing";
     return offline;
   }
-  offline.account = record->account;
-  offline.name = record->config.name;
-  offline.subjects = record->config.subjects;
+  offline.account = names->account;
+  offline.name = names->name;
+  offline.subjects = names->subjects;
   moves = turn == nullptr
               ? engine_.directory.ShardOf(offline.account, offline.name) != engine_.shard
               : turn->account_name != offline.account || turn->name != offline.name;
   if (moves) {
     offline.reason = "it is being loaded";
     return offline;
+  }
+  if (!record) return offline;
+  if (offline.reason.empty()) {
+    files->SaveNames(*record);
+    offline.reason = CheckJournals(*files, turn != nullptr);
   }
   if (record->replica) {
     if (engine_.cluster == nullptr)

@@ -14,6 +14,8 @@
 
 namespace martlet::jetstream {
 
+class StreamFiles;
+
 /// Loads the streams of one shard. A stream is loaded completely or not at all. One that cannot be
 /// read is offline and is tried again. One whose account has no JetStream is closed until the
 /// account gets it. Streams whose names cannot be read are the first shard's until they can.
@@ -52,7 +54,11 @@ class StreamLoader {
   void ReadKept();
   /// Returns whether it runs now.
   bool LoadFromMemory(const std::string& account, const std::string& name);
+  /// Nothing: the disk says why. REQUIRES: no stream has files in use.
+  std::optional<std::vector<std::string>> ListIds();
   std::optional<OfflineStream> TryList();
+  /// Why the stream lacks changes of a journal; empty: it does not.
+  std::string CheckJournals(const StreamFiles& files, bool tries_again);
   /// `moves` says that it was not tried, because it needs the turn of its name.
   std::optional<OfflineStream> TryOne(const std::string& id, Context* turn, bool is_retry,
                                       bool& moves);

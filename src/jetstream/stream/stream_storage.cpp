@@ -28,6 +28,7 @@ StreamStorage::StreamStorage(Stream& stream, std::unique_ptr<StreamFiles> files,
       log_(*own_log_),
       positions_(files_ == nullptr ? std::nullopt : std::optional(files_->Sources())) {
   if (files_ == nullptr) return;
+  id_files_ = std::make_unique<IdFiles>(context_, *files_);
   log_.UseJournal(*context_.engine.journal);
   log_.set_on_read([this] { NoteCacheUse(); });
   StreamOffload::Attach(context_, log_);
@@ -47,7 +48,10 @@ void StreamStorage::Configure() {
 bool StreamStorage::FinishErasure() {
   const bool awaited = std::exchange(erases_, false);
   if (!awaited && !has_unerased_) return true;
-  has_unerased_ = !log_.is_erased() || !context_.engine.journal->Close();
+  // A journal that a start has left may have the message too.
+  has_unerased_ =
+      !log_.is_erased() || !context_.engine.journal->Close() ||
+      (awaited && !context_.engine.directory.offline().journals().Replay(*context_.disk));
   return !has_unerased_ || !awaited;
 }
 
@@ -82,6 +86,45 @@ bool StreamStorage::Load() {
                              std::to_string(report.lost.front()) +
                              " on; the stream's info lists them");
   }
+  return true;
+}
+
+bool StreamStorage::LoadIds(RecentIds* ids) {
+  return id_files_ == nullptr || id_files_->Load(log_.state().last_sequence, OldIdsNs(), ids);
+}
+
+void StreamStorage::OnIdsResumed() {
+  const RecentIds& ids = stream_.recent_ids();
+  if (id_files_ == nullptr || ids.empty()) return;
+  const uint64_t first = ids.oldest().sequence;
+  const uint64_t last = log_.state().last_sequence;
+  if (first + log_.Count({}, first) <= last) removed_up_to_ = last;
+  if (OwesIds()) Change();
+}
+
+void StreamStorage::RemoveOldIds() {
+  if (id_files_ != nullptr) id_files_->RemoveOld(OldIdsNs());
+}
+
+bool StreamStorage::OwesIds() const {
+  return id_files_->Lacks(stream_.recent_ids(), removed_up_to_, OldIdsNs());
+}
+
+// Beyond `needed` only committed messages count: a crash may keep an id and take its message.
+bool StreamStorage::GatherIds(uint64_t needed) {
+  return id_files_->Gather(stream_.recent_ids(), needed, std::max(needed, log_.committed()),
+                           OldIdsNs());
+}
+
+// A removal and the id of its message are in one batch of the journal. Where that has been needed,
+// new messages that are in a batch bring their ids along, which spares their acks a sync.
+bool StreamStorage::Stage() {
+  const uint64_t last = log_.state().last_sequence;
+  const bool brings_ids = id_files_->is_open() && last > log_.committed() && log_.FitsBackground();
+  if (!positions_.Prepare(log_, true) || !GatherIds(brings_ids ? last : removed_up_to_) ||
+      !log_.Stage())
+    return false;
+  id_files_->Stage();
   return true;
 }
 
@@ -137,7 +180,7 @@ void StreamStorage::NoteLost(uint64_t sequence, uint64_t bytes) {
 // The positions of sources are saved in step with the log.
 bool StreamStorage::FitsBackground() const {
   return is_journaled() && !failed_ && !erases_ && !has_unerased_ && config_.sources.empty() &&
-         !config_.mirror && positions_.empty() && log_.FitsBackground();
+         !config_.mirror && positions_.empty() && log_.FitsBackground() && !OwesIds();
 }
 
 bool StreamStorage::StageIn(store::BackgroundCommit& commit) {
@@ -155,8 +198,8 @@ void StreamStorage::ApplyBackground(bool durable) {
 
 bool StreamStorage::CommitUnsynced() {
   const bool sync = std::exchange(wants_sync_, false);
-  return Conclude(positions_.Prepare(log_, sync) ? log_.Commit(sync) : log_.Apply(false)) &&
-         FinishErasure();
+  const bool is_prepared = positions_.Prepare(log_, sync) && WriteIds(sync);
+  return Conclude(is_prepared ? log_.Commit(sync) : log_.Apply(false)) && FinishErasure();
 }
 
 void StreamStorage::Sync() {
@@ -164,7 +207,7 @@ void StreamStorage::Sync() {
   NoteCacheUse();  // so that its files get closed
   // A reload may have turned the journal off. The end of its last commit asks for another sync.
   if (is_journaled() || log_.has_background() ||
-      (positions_.Prepare(log_, true) && log_.Commit(true))) {
+      (positions_.Prepare(log_, true) && WriteIds(true) && log_.Commit(true))) {
     log_.SaveReached();
   } else {
     context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +

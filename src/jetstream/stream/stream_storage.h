@@ -1,6 +1,7 @@
 // The log and the files of a stream, and the steps that commit them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <type_traits>
@@ -10,6 +11,7 @@
 #include "jetstream/context.h"
 #include "jetstream/sources/source_positions.h"
 #include "jetstream/stream/housekeeper.h"
+#include "jetstream/stream/id_files.h"
 #include "jetstream/stream/operation.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_files.h"
@@ -58,6 +60,14 @@ class StreamStorage {
   void Configure();
   /// Reads the log from its files and reports damage. Once, after a start.
   bool Load();
+  /// After that; see IdFiles::Load().
+  bool LoadIds(RecentIds* ids);
+  /// The stream has got ids from an upgrade, whose messages may have gone without leaving them
+  /// here.
+  void OnIdsResumed();
+  void RemoveOldIds();
+  /// For a replica that takes the files over. Nothing may be committed afterwards.
+  std::unique_ptr<IdFiles> TakeIdFiles() { return std::move(id_files_); }
   /// The whole stream is loaded.
   void OnLoaded();
   /// See store::MessageLog. It drops damaged messages. False: some could not be read.
@@ -82,6 +92,10 @@ class StreamStorage {
     if constexpr (std::is_same_v<Op, op::Erase>) EraseOffloaded(operation.sequence);
     OperationTarget(log_, positions_)(operation);
     if constexpr (std::is_same_v<Op, op::Erase>) erases_ |= !log_.is_erased();
+    if constexpr (std::is_same_v<Op, op::Remove>)
+      removed_up_to_ = std::max(removed_up_to_, operation.sequence);
+    if constexpr (std::is_same_v<Op, op::RemoveBelow>)
+      removed_up_to_ = std::max(removed_up_to_, operation.sequence - 1);
     Change();
   }
   void Change() { changed_ = files_ != nullptr; }
@@ -110,8 +124,8 @@ class StreamStorage {
 
   /// The steps of a commit through the journal: see store::MessageLog. If Apply() fails the new
   /// messages stay hidden, and no others are taken, until a later commit succeeds.
-  bool Stage() { return positions_.Prepare(log_, true) && log_.Stage(); }
-  bool Apply(bool durable) { return Conclude(log_.Apply(durable)); }
+  bool Stage();
+  bool Apply(bool durable) { return Conclude(log_.Apply(id_files_->Apply(durable))); }
   bool TidyUp() { return log_.TidyUp() && FinishErasure(); }
   /// The steps of a commit in the background: see store::MessageLog. ApplyBackground() ignores that
   /// of an earlier stream of the same name.
@@ -129,6 +143,11 @@ class StreamStorage {
 
  private:
   bool Conclude(bool stored);
+  int64_t OldIdsNs() const { return After(context_.now(), -config_.duplicate_window_ns); }
+  /// Whether a removal that is not committed would take an id with it.
+  bool OwesIds() const;
+  bool GatherIds(uint64_t needed);
+  bool WriteIds(bool sync) { return GatherIds(removed_up_to_) && id_files_->Write(sync); }
   bool FinishErasure();
   void EraseOffloaded(uint64_t sequence);
   StreamRecord Record(const StreamConfig& config) const;
@@ -141,6 +160,8 @@ class StreamStorage {
   const std::shared_ptr<store::MessageLog> own_log_;
   store::MessageLog& log_;
   SourcePositions positions_;
+  std::unique_ptr<IdFiles> id_files_;  // null without files
+  uint64_t removed_up_to_ = 0;         // the highest sequence that this run has removed
   OffloadState offload_;
   Housekeeper housekeeper_{context_, *this};
   StreamCache::Entry cached_{context_.engine.cache, context_, log_};

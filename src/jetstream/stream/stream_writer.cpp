@@ -83,6 +83,7 @@ uint64_t StreamWriter::FindId(std::string_view id, int64_t now_ns) {
 void StreamWriter::OnIdTimer() {
   const int64_t now = context_.now();
   ids_.ForgetUpTo(After(now, -config_.duplicate_window_ns), kSliceSteps);
+  stream_.storage().RemoveOldIds();
   if (ids_.empty()) return;
   const int64_t next = After(ids_.oldest().time_ns, config_.duplicate_window_ns);
   if (next != kNever) context_.ArmAt(id_timer_, next <= now ? now : After(next, kSecondNs));
@@ -150,8 +151,8 @@ ApiError StreamWriter::Store(std::string& headers, std::string_view subject, std
   if (config_.retention == Retention::kInterest && !stream_.consumers().HasInterest(subject)) {
     if (trial_) return {};
     sequence = log_.state().last_sequence + 1;
-    // The other replicas learn ids only from messages.
-    if (!id.empty() && context_.commits->has_log()) {
+    // Other replicas learn ids only from messages, and files only from their removals.
+    if (!id.empty() && (context_.commits->has_log() || stream_.storage().files() != nullptr)) {
       std::string only_id;
       AddHeader(only_id, "Nats-Msg-Id", id);
       stream_.Apply(op::Append{{sequence, now, subject, only_id, {}}});

@@ -86,6 +86,7 @@ void StreamMemory::Resume(KeptStream& kept, Stream& stream) {
     stream.writer_.IndexIds();
   }
   for (const KeptId& id : kept.ids) stream.RecallRemovedId(id.text, id.sequence, id.time_ns);
+  stream.storage().OnIdsResumed();
   if (!kept.last_id.empty()) stream.writer_.RecallLastId(kept.last_id);
   for (const ConsumerActivity& activity : kept.activities) {
     if (Consumer* const consumer = stream.consumers().Find(activity.name))

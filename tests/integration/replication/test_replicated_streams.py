@@ -238,3 +238,21 @@ def test_a_long_removal_beside_a_deletion_gets_one_answer(three, operation, body
         assert error_code(app.next(requests[-1]).json()) in (None, 10059)
     app.add_stream("S")
     assert not [answer for request in requests for answer in app.queues[request]]
+
+
+def test_each_replica_keeps_the_ids_of_removed_messages(new_cluster):
+    cluster = new_cluster()
+
+    def publish_all():
+        return [cluster.app.put("S.a", headers={"Nats-Msg-Id": f"job-{number}"}) for number in range(20)]
+
+    cluster.app.add_stream("S", 1, max_msgs=2, duplicate_window=3600 * 10**9)
+    sequences = publish_all()
+    cluster.app.update("S", num_replicas=3)
+    wait_for(lambda: len(cluster.peers("S")) == 3, "two copies")
+    for member in cluster.members:
+        member.end()
+    cluster.revive()
+    for member in cluster.members:
+        cluster.lead_on("S", member)
+        assert publish_all() == sequences

@@ -5,6 +5,7 @@ foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cl
       suite: ['integration', 'always'])
   endforeach
 endforeach
+test('message-ids', python3, args: pytest + [files('test_message_ids.py')], suite: 'integration')
 test('old-blocks', python3, args: pytest + [files('test_old_blocks.py')], suite: 'integration')
 test('offline-streams', python3, args: pytest + [files('test_offline_streams.py')], suite: 'integration')
 test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py')], suite: 'integration')

@@ -69,15 +69,17 @@ def test_a_link_to_a_missing_volume(filled, killed):
     one.kill() if killed else one.end()
     away = directory.rename(f"{one.dir}/away")
     directory.symlink_to(f"{one.dir}/volume")
-    if killed:
-        with pytest.raises(RuntimeError, match="cannot replay the journal"):
-            one.start()
-    else:
-        one.start()
-        assert directory.name in one.get("/healthz").body
+    one.start()
+    assert directory.name in one.get("/healthz").body
+    with StoreClient(one.port, "a") as client:
+        assert client.try_api("STREAM.CREATE." + NAME, name=NAME)["error"]["err_code"] == 10194
+        client.add_stream("OTHER")
+        client.put("OTHER.a")
+    one.kill()
+    one.start()
+    with StoreClient(one.port, "a") as client:
+        assert client.count("OTHER") == 1
     away.rename(f"{one.dir}/volume")
-    if killed:
-        one.start()
     expect_recovery(one)
 
 

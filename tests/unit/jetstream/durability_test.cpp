@@ -56,8 +56,9 @@ TEST(Durability, ATruncatedFileGivesNoSequenceAgain) {
   World world(&disk);
   MakeStream(world);
   for (int i = 0; i < 3; ++i) world.Ask("s.a", "x");
+  const std::string block = world.Find("S")->storage().files()->Blocks()->PathOf(1);
   world.Stop();
-  disk.Truncate(disk.Files().front(), 0);
+  disk.Truncate(block, 0);
   world.Start();
   EXPECT_NE(world.Ask("$JS.API.STREAM.INFO.S", "").find(R"("lost":{"msgs":[1,2,3])"),
             std::string::npos);

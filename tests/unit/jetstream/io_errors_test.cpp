@@ -153,9 +153,72 @@ TEST(IoErrors, AnOfflineStreamKeepsItsNameAndSubjects) {
   EXPECT_EQ(store.Find("S")->log().state().last_sequence, 9U);
 }
 
+TEST(IoErrors, AnUnreadableConfigurationTakesOnlyItsOwnNameAndSubjects) {
+  for (const unsigned shards : {1U, 4U}) {
+    FilledStore store;
+    store.Api("STREAM.UPDATE.Q", R"({"name":"Q","retention":"workqueue","subjects":["new"]})");
+    store.world.set_shards(shards);
+    store.StartWithout(store.PathOf("Q"));
+    EXPECT_PRED2(Includes, store.Create("Q", R"("max_msgs":1)"), "offline: simulated fault");
+    EXPECT_PRED2(Includes, store.Api("STREAM.DELETE.Q"), "error");
+    EXPECT_PRED2(Includes, store.Create("X", R"("subjects":["new"])"), "subjects overlap");
+    EXPECT_PRED2(Includes, store.Create("X", R"("subjects":["X"])"), "did_create");
+    store.Heal();
+    EXPECT_EQ(store.Find("Q")->log().state().messages, 4U);
+  }
+}
+
+TEST(IoErrors, AFileThatRefusesTheJournalTakesOnlyItsStreamOffline) {
+  FilledStore store;
+  const std::string blocks = store.PathOf("Q") + "/0";
+  const auto crash = [&] {
+    store.world.Kill();
+    store.disk.Crash([] { return false; });
+    store.world.Start();
+    store.world.Work();
+  };
+  const auto put = [&](const char* subject) { return store.world.Ask(subject, "x"); };
+  put("Q");
+  store.Refuse(blocks);
+  for (int sequence = 5; sequence < 8; ++sequence) {
+    crash();
+    EXPECT_EQ(store.world.directory().Count().offline, 1U);
+    EXPECT_PRED2(Includes, store.Api("STREAM.INFO.Q"), "the journal keeps its newest changes");
+    EXPECT_PRED2(Includes, put("I"), "\"seq\":" + std::to_string(sequence));
+  }
+  // The journal still has that message, and an older position of the consumer.
+  EXPECT_PRED2(Includes, store.Api("STREAM.MSG.DELETE.I", R"({"seq":4})"), "simulated fault");
+  store.world.Publish("$JS.API.CONSUMER.MSG.NEXT.I.a", "2", "pull");
+  store.world.Pass(2 * kSecondNs);
+  for (const World::Sent& one : store.world.TakeSent("pull")) store.world.Ask(one.reply, "+ACK");
+  store.Heal();
+  EXPECT_EQ(store.Find("Q")->log().state().messages, 5U);
+  const std::string before = store.Contents();
+  crash();
+  EXPECT_EQ(store.Contents(), before);
+}
+
+TEST(IoErrors, AFullDiskAfterACrashTakesOnlyTheStreamsOfTheJournalOffline) {
+  FilledStore store;
+  store.Restart();
+  store.world.Ask("Q", std::string(100, 'x'));
+  store.world.Ask("Q", std::string(100, 'x'));
+  store.world.Kill();
+  store.disk.Crash([] { return false; });
+  store.disk.set_capacity(store.disk.bytes());
+  store.world.Start();
+  store.world.Work();
+  EXPECT_PRED2(Includes, store.Api("STREAM.INFO.Q"), "stream is offline");
+  EXPECT_EQ(store.world.directory().Count().offline, 1U);
+  store.disk.set_capacity(uint64_t{1} << 40);
+  store.Heal();
+  EXPECT_EQ(store.Find("Q")->log().state().messages, 6U);
+}
+
 TEST(IoErrors, AStreamOfUnknownNameCannotBeReplacedOrDeleted) {
   FilledStore store;
   const std::string before = store.Contents();
+  store.Find("L")->storage().files()->name_file().Remove();
   store.StartWithout(store.PathOf("L") + "/stream");
   EXPECT_PRED2(Includes, store.Create("L", R"("max_msgs":1)"), "may have this name");
   EXPECT_PRED2(Includes, store.Api("STREAM.DELETE.X"), "may have this name");
