@@ -6,6 +6,7 @@
 #include "jetstream/api/api.h"
 #include "jetstream/api/system_requests.h"
 #include "jetstream/consumer/consumer.h"
+#include "jetstream/gather.h"
 #include "jetstream/headers.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
@@ -24,6 +25,20 @@ void TellShutdown(const Stream& stream) {
   for (const auto& [name, consumer] : stream.consumers()) {
     consumer->Finish("409 Server Shutdown", true);
   }
+}
+
+// The stream's own turn waits for the disk, so another one answers. During a transfer the other
+// leader has the message too.
+void RefuseDropped(Strand& strand, const Incoming& message) {
+  if (message.reply.empty() || strand.stream == nullptr || strand.stream->config().no_ack ||
+      (strand.replica != nullptr && strand.replica->transfers()))
+    return;
+  strand.engine.strands->Of({}, kGatherStrand)
+      .Post([account = message.account, reply = std::string(message.reply)](Strand& turn) {
+        turn.Send(account, reply, {},
+                  ErrorResponse(
+                      {10077, "the disk does not answer, and the stream's queue is full", 503}));
+      });
 }
 
 }  // namespace
@@ -429,6 +444,7 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
     if (sender.connection != 0) {
       strand->Pause(sender);
     } else if (sender.may_be_dropped && is_full()) {
+      if (arrival.is_publish) RefuseDropped(*strand, message);
       strand->WantWork();  // a strand that was made for this request is freed by its turn
       return false;
     }

@@ -134,7 +134,9 @@ TEST_P(HungDisk, WhatCannotBePausedIsDroppedAtTheBound) {
   const std::string body(size_t{1} << 20, 'x');
   world().sender = {.may_be_dropped = true};
   HangAll();
-  for (int i = 0; i < 70; ++i) world().Ask("F", body);
+  uint64_t refused = 0;
+  for (int i = 0; i < 70; ++i) refused += world().Ask("F", body).find("10077") != std::string::npos;
+  EXPECT_EQ(refused, world().dropped);
   EXPECT_EQ(world().dropped, 70 - 1 - (Strands::kFullBytes >> 20));
   EXPECT_THAT(world().Ask("M", "second"), HasSubstr(R"("seq":2)"));
   Heal();
