@@ -110,6 +110,7 @@ class Directory {
 
   std::atomic<size_t> accounts{0};  // with JetStream
   std::atomic<unsigned> loaded_shards{0};
+  std::atomic<unsigned> hung_shards{0};  // for which Host::IsDiskHung()
   std::atomic<int64_t> closed_streams{0};
   std::atomic<bool> told_streams{false};      // the cluster knows that there are some
   std::atomic<bool> closed_offloaded{false};  // a stream that needs store format 9

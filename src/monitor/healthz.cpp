@@ -89,7 +89,9 @@ std::vector<OfflineStream> UnresolvedAccounts(const UnresolvedNames& accounts,
 
 // Empty: there is none.
 std::string_view ClusterError(const ServerSnapshot& server) {
-  if (!server.cluster) return {};
+  std::string_view of_streams;
+  if (server.stream_details != nullptr) of_streams = server.stream_details->meta_error;
+  if (!server.cluster) return of_streams;
   if (!server.cluster->streams_conflict.empty()) return server.cluster->streams_conflict;
   // In the reference's words for a cluster that has not elected anybody yet.
   if (!server.cluster->streams_decided) {
@@ -97,8 +99,7 @@ std::string_view ClusterError(const ServerSnapshot& server) {
   }
   if (!server.cluster->streams_elsewhere.empty() && !server.cluster->streams_waiting.empty())
     return server.cluster->streams_waiting;
-  if (server.stream_details == nullptr) return {};
-  return server.stream_details->meta_error;
+  return of_streams;
 }
 
 // Empty while one of them is valid. A server does not accept one whose time has yet to come.

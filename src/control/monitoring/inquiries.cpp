@@ -152,7 +152,9 @@ void Inquiries::Ask(Asker& asker, monitor::Wish wish) {
             monitor::StreamQuestion question = query.question;
             question.is_health_check = true;
             const bool needs_streams =
-                !question.account.empty() || (query.checks_cluster && IsMember()) ||
+                !question.account.empty() ||
+                (query.checks_cluster &&
+                 (IsMember() || (jetstream_.enabled && shared_.streams->hung_shards > 0))) ||
                 (query.checks_streams && (streams_load || Streams().offline > 0));
             AnswerWithStreams(
                 asker, question, needs_streams,

@@ -131,6 +131,8 @@ void DiskRequests::OnTimer() {
   constexpr uint64_t kCheckMs = 100;
   const uint64_t waited_ms = LongestWaitMs();
   if (stopped_ms_ && std::min(waited_ms, timers_.now() - *stopped_ms_) >= kShutdownMs) GiveUp();
+  if (const bool hangs = is_hung(); std::exchange(counts_as_hung_, hangs) != hangs)
+    hangs ? ++hung_shards_ : --hung_shards_;
   const bool waits = waited_ms >= kWarnAfterMs;
   if (waits != warned_) {
     warned_ = waits;

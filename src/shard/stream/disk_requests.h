@@ -1,6 +1,7 @@
 // The system calls of the store as requests and completions.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -29,9 +30,15 @@ class DiskRequests final : public store::FileIo {
   /// Less than the 30 s after which Kubernetes kills a pod, so that the log has the cause.
   static constexpr uint64_t kShutdownMs = 20'000;
 
+  /// `hung_shards` counts this one while it is_hung(), give or take 100 ms.
   DiskRequests(io::Loop& loop, base::TimerWheel& timers, base::Log& log,
-               delivery::ShardStats& stats)
-      : loop_(loop), timers_(timers), log_(log), stats_(stats), helpers_(loop.waker()) {}
+               delivery::ShardStats& stats, std::atomic<unsigned>& hung_shards)
+      : loop_(loop),
+        timers_(timers),
+        log_(log),
+        stats_(stats),
+        hung_shards_(hung_shards),
+        helpers_(loop.waker()) {}
 
   /// Once in each turn.
   void RunCompletions() { helpers_.RunCompletions(); }
@@ -64,11 +71,13 @@ class DiskRequests final : public store::FileIo {
   base::TimerWheel& timers_;
   base::Log& log_;
   delivery::ShardStats& stats_;
+  std::atomic<unsigned>& hung_shards_;
   io::HelperThreads helpers_;
   base::LinkedList requests_;  // the oldest first
   std::optional<uint64_t> stopped_ms_;
   store::SyncMeter syncs_;
   bool warned_ = false;
+  bool counts_as_hung_ = false;
   base::Timer timer_ = base::Timer::Bind<&DiskRequests::OnTimer>(this);
 };
 

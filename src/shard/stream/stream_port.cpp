@@ -76,7 +76,7 @@ StreamPort::StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_dis
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
-      requests_(shard.loop(), context_.timers, context_.log, context_.stats),
+      requests_(shard.loop(), context_.timers, context_.log, context_.stats, directory.hung_shards),
       disk_(open_disk(requests_)),
       is_clustered_(!lanes.empty()),
       files_(disk_.get(), context_.timers, context_.log, [this] { Service::WantWork(); }),

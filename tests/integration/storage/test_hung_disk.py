@@ -47,6 +47,8 @@ def test_only_the_clients_of_file_streams_wait(disk, server, backend, shards):
         with hung(disk):
             flood.start()
             wait_for(lambda: "JetStream has waited 1s for its disk" in one.log(), one.log)
+            wait_for(lambda: "JetStream waits for its disk" in one.get("/healthz").body, "the health check")
+            assert [one.get("/healthz" + query).status for query in ("", "?js-enabled-only=true")] == [503, 200]
             assert one.json("/varz")["in_bytes"] < 15_000_000, "the writer is not paused"
             client.add_stream("M", storage="memory")
             client.add_consumer("M", "c")
@@ -61,6 +63,7 @@ def test_only_the_clients_of_file_streams_wait(disk, server, backend, shards):
         writer.ping()
         assert client.count("F") == count + 1
         wait_for(lambda: "JetStream's disk answers again" in one.log(), one.log)
+        wait_for(lambda: one.get("/healthz").status == 200, "the health check")
 
 
 def test_an_mqtt_puback_waits_for_the_disk_and_outlasts_a_power_cut(disk, server, backend):
