@@ -71,7 +71,7 @@ struct Dispatcher {
   }
   void operator()(note::Piece& piece) const {
     if (Replica* const replica = cluster.replicas().Find(piece.key))
-      replica->damage.mender.OnPiece(from, std::move(piece));
+      replica->damage.repair.OnPiece(from, std::move(piece));
   }
   void operator()(note::MetaCopy& copy) const {
     cluster.meta().OnCopy(std::move(copy));

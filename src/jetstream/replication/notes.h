@@ -509,7 +509,7 @@ struct Receipt {
   }
 };
 
-/// From a damaged leader to the servers of all members; see ReplicaMender.
+/// From a damaged leader to the servers of all members; see ReplicaRepair.
 struct PieceRequest {
   using IsObject = void;
   StreamKey key = {};

@@ -1,4 +1,4 @@
-// What one replica contributes to a repair: see ReplicaMender.
+// What one replica contributes to a repair: see ReplicaRepair.
 #pragma once
 
 #include <optional>

@@ -132,8 +132,8 @@ std::string Replica::Unfitness() const {
   if (!files.failure().empty()) return "cannot use its files: " + files.failure();
   if (cluster_.disk().hangs() && store_->files() != nullptr && has_other_voters())
     return "waits for its disk";
-  if (store_->head().damaged && has_other_voters() && !damage.accepts_loss())
-    return "is being repaired";
+  if (store_->head().damaged && has_other_voters() && !damage.stands_for_election())
+    return "is being repaired" + damage.repair.Obstacle();
   if (group_->needs_copy() || receiver.to_install() || group_->applied().index == 0)
     return "is not current";
   const Account* const account = strand_.engine.find_account(key_.account);
@@ -301,6 +301,7 @@ bool Replica::Close() {
   if (leads()) leadership.Resign();
   incoming.End();
   receiver.End();
+  damage.repair.End();
   if (store_->has_uncommitted() || !store_->is_loaded() || !files.Save()) return false;
   // Otherwise the next start would, for one stream after the other.
   if (store_->files() != nullptr) store_->files()->MakeCopiesAgree();
@@ -327,6 +328,7 @@ void Replica::ApplyWholeLog() {
 bool Replica::MoveAside(const std::string& directory) {
   ApplyWholeLog();
   receiver.End();
+  damage.repair.End();
   store::Disk& disk = *strand_.disk;
   StreamFiles& own = *store_->files();
   StreamRecord plain = {key_.account, store_->declared_ns(), store_->config()};
@@ -362,6 +364,7 @@ bool Replica::Rejoin(ReplicaRecord head) {
 
 bool Replica::Remove(bool stream_is_deleted) {
   receiver.End();
+  damage.repair.End();
   if (stream_is_deleted && (store_->config().offloads() || !store_->offload().empty())) {
     // Its latest claim may be among the entries that a start has not applied yet.
     if (!leads()) ApplyWholeLog();

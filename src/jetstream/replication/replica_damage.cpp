@@ -99,13 +99,13 @@ void ReplicaDamage::OnGroupOpened() {
   trusted_from_ = replica_.group().last_index();
   damaged_since_ = replica_.now();
   lacks_sound_leader_ = false;
-  mender.End();
+  repair.End();
 }
 
 void ReplicaDamage::OnOtherLeader() {
   lacks_sound_leader_ = false;
   damaged_since_ = replica_.now();
-  mender.End();
+  repair.End();
   pieces.Serve();
 }
 
@@ -113,19 +113,16 @@ void ReplicaDamage::OnOtherLeader() {
 void ReplicaDamage::OnNoOtherLeader(uint64_t since) {
   constexpr uint64_t kElectionsMs = 3000;
   pieces.Serve();  // a member that has lost its log hears of no leader
-  if (!replica_.store().head().damaged || !replica_.has_other_voters()) return mender.End();
+  if (!replica_.store().head().damaged || !replica_.has_other_voters()) return repair.End();
   lacks_sound_leader_ |= replica_.now() >= std::max(damaged_since_, since) + kElectionsMs;
   replica_.FollowAt(replica_.now() + kRetryMs);
   // Its first commit brings all members to one entry, but may need one that waits for a copy.
   const raft::Group& group = replica_.group();
   const bool is_at_rest =
       group.applied().term == group.term() || replica_.now() >= since + kElectionsMs;
-  const bool mends =
+  const bool repairs =
       lacks_sound_leader_ && group.is_leader() && is_at_rest && replica_.store().is_loaded();
-  mends ? mender.Continue() : mender.End();
+  repairs ? repair.Continue() : repair.End();
 }
 
 }  // namespace martlet::jetstream
-#include "jetstream/replication/piece_merge.cpp"     // INTERIM
-#include "jetstream/replication/piece_sender.cpp"    // INTERIM
-#include "jetstream/replication/replica_mender.cpp"  // INTERIM

@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "jetstream/replication/piece_sender.h"
-#include "jetstream/replication/replica_mender.h"
 #include "jetstream/replication/replica_part.h"
+#include "jetstream/replication/replica_repair.h"
 #include "jetstream/replication/replica_store.h"
 
 namespace martlet::jetstream {
 
-/// A damaged replica copies a sound leader. If there is none, one of them is elected to mend
+/// A damaged replica copies a sound leader. If there is none, one of them is elected to repair
 /// itself.
 ///
 /// Ownership: its replica's.
@@ -27,7 +27,6 @@ class ReplicaDamage : private ReplicaPart {
   /// Whether it may be elected in spite of its damage. As the leader it is unfit again, and so
   /// hands over to any sound member that turns up.
   bool stands_for_election() const;
-  bool accepts_loss() const { return stands_for_election(); }  // INTERIM
 
   void CheckTotals();
   void Note(const std::string& what);
@@ -51,7 +50,7 @@ class ReplicaDamage : private ReplicaPart {
   void OnNoOtherLeader(uint64_t since);
 
   PieceSender pieces{replica_, cluster_, strand_};
-  ReplicaMender mender{replica_, cluster_, strand_};
+  ReplicaRepair repair{replica_, cluster_, strand_};
 
  private:
   uint64_t trusted_from_ = 0;

@@ -81,7 +81,7 @@ bool StreamStorage::Load() {
   if (stream_.sources().is_mirror() && log_.torn_behind()) damage_ = {};  // it copies them again
   if (!report.lost.empty()) {
     context_.host.Report(base::LogLevel::kError,
-                         "  Up to " + std::to_string(report.lost.size()) + " messages of " + label +
+                         "  Up to " + std::to_string(report.lost_count) + " messages of " + label +
                              " are damaged or were being written in a crash, from sequence " +
                              std::to_string(report.lost.front()) +
                              " on; the stream's info lists them");

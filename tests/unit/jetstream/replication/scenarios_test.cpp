@@ -536,4 +536,3 @@ TEST_F(Scenario, LeadersMoveToTheMemberThatStillHasItsHub) {
 
 }  // namespace
 }  // namespace martlet::jetstream
-#include "mending_test.cpp"  // INTERIM

@@ -17,7 +17,7 @@ namespace {
 using testing::HasSubstr;
 using testing::Not;
 
-class Mending : public Scenario {
+class Repair : public Scenario {
  protected:
   static constexpr uint64_t kCount = 60;
 
@@ -85,7 +85,7 @@ class Mending : public Scenario {
   }
 };
 
-TEST_F(Mending, EachMessageComesFromAReplicaThatHasIt) {
+TEST_F(Repair, EachMessageComesFromAReplicaThatHasIt) {
   Fill();
   StopAll();
   // A read finds the first three, and the start the others.
@@ -101,7 +101,7 @@ TEST_F(Mending, EachMessageComesFromAReplicaThatHasIt) {
   EXPECT_EQ(Publish("next"), kCount + 1);
 }
 
-TEST_F(Mending, TwoThatHaveEverythingNeedNoThird) {
+TEST_F(Repair, TwoThatHaveEverythingNeedNoThird) {
   Fill();
   // Hand-overs would leave one behind, which cannot tell a lost message from a removed one.
   for (Server& server : world_.servers) server.Kill(false);
@@ -114,14 +114,14 @@ TEST_F(Mending, TwoThatHaveEverythingNeedNoThird) {
   ExpectNoLoss();
 }
 
-TEST_F(Mending, NothingIsGivenUpWhileAReplicaIsAway) {
+TEST_F(Repair, NothingIsGivenUpWhileAReplicaIsAway) {
   StartTwoThatLackTheLast();
   ASSERT_TRUE(world_.StartAll());
   EXPECT_TRUE(Get(59) && Get(60));
   ExpectNoLoss();
 }
 
-TEST_F(Mending, TheRemovalOfThatServerGivesItsMessagesUp) {
+TEST_F(Repair, TheRemovalOfThatServerGivesItsMessagesUp) {
   StartTwoThatLackTheLast();
   const std::string peer = R"({"peer":")" + world_.servers[2].name + "\"}";
   ASSERT_TRUE(
@@ -130,7 +130,7 @@ TEST_F(Mending, TheRemovalOfThatServerGivesItsMessagesUp) {
   EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[60])"));
 }
 
-TEST_F(Mending, WhatAllLackIsReportedByEachLeader) {
+TEST_F(Repair, WhatAllLackIsReportedByEachLeader) {
   Fill();
   StopAll();
   for (size_t index = 0; index < 3; ++index) {
@@ -148,7 +148,7 @@ TEST_F(Mending, WhatAllLackIsReportedByEachLeader) {
   }
 }
 
-TEST_F(Mending, ARemovedMessageStaysRemoved) {
+TEST_F(Repair, ARemovedMessageStaysRemoved) {
   Fill();
   ASSERT_TRUE(
       world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3,"no_erase":true})").Has("success"));
@@ -167,7 +167,7 @@ TEST_F(Mending, ARemovedMessageStaysRemoved) {
   EXPECT_FALSE(Get(3));
 }
 
-TEST_F(Mending, AReplicaThatHasLostItsLogStillGivesItsMessages) {
+TEST_F(Repair, AReplicaThatHasLostItsLogStillGivesItsMessages) {
   Fill();
   StopAll();
   RemoveBlock(0, 25);
@@ -181,7 +181,7 @@ TEST_F(Mending, AReplicaThatHasLostItsLogStillGivesItsMessages) {
   ExpectNoLoss();
 }
 
-TEST_F(Mending, AKillAtAnyMomentLosesNothing) {
+TEST_F(Repair, AKillAtAnyMomentLosesNothing) {
   Fill();
   StopAll();
   for (size_t index = 0; index < 3; ++index) RemoveBlock(index, 5 + 20 * index);
@@ -195,15 +195,15 @@ TEST_F(Mending, AKillAtAnyMomentLosesNothing) {
   for (uint64_t delay_ms = 0; delay_ms < 30; delay_ms += 2) {
     if (!world_.Await([&] { return std::ranges::any_of(world_.servers, has_draft); }, 15'000))
       break;
-    Server& mender = *std::ranges::find_if(world_.servers, has_draft);
+    Server& repairing = *std::ranges::find_if(world_.servers, has_draft);
     world_.Pass(delay_ms);
-    mender.Kill(true);
-    mender.Start();
+    repairing.Kill(true);
+    repairing.Start();
   }
   ExpectNoLoss();
 }
 
-TEST_F(Mending, TheOnlyReplicaNamesWhatItHasLost) {
+TEST_F(Repair, TheOnlyReplicaNamesWhatItHasLost) {
   Fill(R"("num_replicas":1)");
   ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3})").Has("success"));
   Server& holder = Leader();

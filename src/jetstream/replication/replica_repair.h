@@ -22,7 +22,7 @@ namespace martlet::jetstream {
 /// Ownership:  its replica's.
 /// Invariants: a draft that lacks messages is installed only if every member has answered each
 ///             request of its pass, or the meta state says that its replica is gone.
-class ReplicaMender : private ReplicaPart {
+class ReplicaRepair : private ReplicaPart {
  public:
   using ReplicaPart::ReplicaPart;
 

@@ -1,4 +1,4 @@
-#include "jetstream/replication/replica_mender.h"
+#include "jetstream/replication/replica_repair.h"
 
 #include <algorithm>
 #include <optional>
@@ -12,7 +12,7 @@
 
 namespace martlet::jetstream {
 
-void ReplicaMender::OnPiece(ServerId from, note::Piece piece) {
+void ReplicaRepair::OnPiece(ServerId from, note::Piece piece) {
   if (pass_ == nullptr || piece.token == 0 || piece.token != pass_->request.token ||
       !pass_->asked.contains(from) || piece.last < pass_->request.next)
     return;
@@ -20,7 +20,7 @@ void ReplicaMender::OnPiece(ServerId from, note::Piece piece) {
   replica_.Poke();
 }
 
-ReplicaMender::Servers ReplicaMender::OtherServers() const {
+ReplicaRepair::Servers ReplicaRepair::OtherServers() const {
   const raft::Members& members = replica_.group().applied().members;
   Servers servers;
   for (const MemberId member : members.voters) servers.insert(raft::ServerOf(member));
@@ -30,7 +30,7 @@ ReplicaMender::Servers ReplicaMender::OtherServers() const {
 }
 
 // Only a running Stream changes the members, so the group still lists a server that was removed.
-ReplicaMender::Servers ReplicaMender::Required() const {
+ReplicaRepair::Servers ReplicaRepair::Required() const {
   Servers servers = OtherServers();
   const auto assignment = cluster_.state().Find(replica_.key());
   if (!cluster_.shared_meta().view().is_current || assignment == nullptr) return servers;
@@ -41,13 +41,13 @@ ReplicaMender::Servers ReplicaMender::Required() const {
   return servers;
 }
 
-ReplicaMender::Servers ReplicaMender::Askable() const {
+ReplicaRepair::Servers ReplicaRepair::Askable() const {
   Servers servers = OtherServers();
   std::erase_if(servers, [&](ServerId server) { return !cluster_.servers().IsOnline(server); });
   return servers;
 }
 
-void ReplicaMender::Continue() {
+void ReplicaRepair::Continue() {
   const raft::Group& group = replica_.group();
   if (replica_.is_malformed() || replica_.receiver.to_install()) return End();
   if (pass_ != nullptr && pass_->index != group.applied().index) End();
@@ -64,7 +64,7 @@ void ReplicaMender::Continue() {
   Ask();
 }
 
-bool ReplicaMender::Begin() {
+bool ReplicaRepair::Begin() {
   required_ = Required();
   askable_ = Askable();
   pass_ = std::make_unique<Pass>();
@@ -77,7 +77,7 @@ bool ReplicaMender::Begin() {
   return pass_ != nullptr;
 }
 
-void ReplicaMender::Ask() {
+void ReplicaRepair::Ask() {
   constexpr uint64_t kMeasuredAgainMs = 10;
   const uint64_t replicas = pass_->asked.size() + 1;
   const std::optional<uint64_t> bytes =
@@ -96,7 +96,7 @@ void ReplicaMender::Ask() {
   if (pass_->asked.empty()) replica_.Poke();
 }
 
-void ReplicaMender::SendRequest() {
+void ReplicaRepair::SendRequest() {
   for (const ServerId server : pass_->asked) {
     if (!pass_->pieces.contains(server)) cluster_.notes().Send(server, pass_->request);
   }
@@ -106,7 +106,7 @@ void ReplicaMender::SendRequest() {
 
 // The pass goes on without a silent member, such as one that runs 0.3.0, because the others may
 // have everything.
-bool ReplicaMender::HasAnswers() {
+bool ReplicaRepair::HasAnswers() {
   constexpr uint32_t kRepetitionsMax = 2;
   if (pass_->pieces.size() == pass_->asked.size()) return true;
   if (replica_.now() < pass_->timeout_at) {
@@ -122,7 +122,7 @@ bool ReplicaMender::HasAnswers() {
   return true;
 }
 
-bool ReplicaMender::Merge() {
+bool ReplicaRepair::Merge() {
   Pass& pass = *pass_;
   pass.request.token = 0;
   pass.pace.OnPiece(replica_.now() - pass.asked_at);
@@ -144,7 +144,7 @@ bool ReplicaMender::Merge() {
   return pass.draft->AddCopied(merged->messages) && replica_.files.NoteDisk(pass.draft->Write());
 }
 
-void ReplicaMender::Finish() {
+void ReplicaRepair::Finish() {
   const LogTotals& expected = replica_.store().head().totals;
   const store::LogState& found = pass_->draft->log()->state();
   const bool is_whole = found.messages == expected.messages && found.bytes == expected.bytes;
@@ -165,7 +165,7 @@ void ReplicaMender::Finish() {
   Install(is_whole) ? End() : RetryLater();
 }
 
-void ReplicaMender::Await(const Servers& servers) {
+void ReplicaRepair::Await(const Servers& servers) {
   std::string names;
   bool may_answer = false;
   for (const ServerId server : servers) {
@@ -181,7 +181,7 @@ void ReplicaMender::Await(const Servers& servers) {
                       "Removing it from the cluster gives these messages up for good");
 }
 
-bool ReplicaMender::Install(bool is_whole) {
+bool ReplicaRepair::Install(bool is_whole) {
   ReplicaStore& draft = *pass_->draft;
   CHECK(replica_.group().applied().index == pass_->index);
   StreamRecord rest = replica_.store().Record();
@@ -203,14 +203,14 @@ bool ReplicaMender::Install(bool is_whole) {
   return true;
 }
 
-void ReplicaMender::DropPass() {
+void ReplicaRepair::DropPass() {
   const std::unique_ptr<Pass> pass = std::move(pass_);
   if (pass != nullptr && pass->draft != nullptr && pass->draft->files() != nullptr)
     pass->draft->files()->Remove();
 }
 
 // A pass reads the whole stream on every server.
-void ReplicaMender::RetryLater() {
+void ReplicaRepair::RetryLater() {
   constexpr uint64_t kFirstMs = 5000;
   constexpr uint8_t kDoublingsMax = 6;
   DropPass();
@@ -218,7 +218,7 @@ void ReplicaMender::RetryLater() {
   if (retries_ < kDoublingsMax) ++retries_;
 }
 
-void ReplicaMender::End() {
+void ReplicaRepair::End() {
   DropPass();
   retry_at_ = 0;
   retries_ = 0;
