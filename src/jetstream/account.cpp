@@ -344,6 +344,7 @@ ApiError Account::Delete(std::string_view name) {
   if (!engine_.offload->remover.AddAround(offloaded, files.id(), [&] { return files.Remove(); }))
     return failed();
   engine_.directory.offline().Remove(offline->id);
+  (void)engine_.directory.offline().journals().Replay(*engine_.disk);  // it may have kept one
   AnnounceStream(*this, offline->name);
   return {};
 }

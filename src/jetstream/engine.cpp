@@ -30,15 +30,19 @@ void TellShutdown(const Stream& stream) {
 // The stream's own turn waits for the disk, so another one answers. During a transfer the other
 // leader has the message too.
 void RefuseDropped(Strand& strand, const Incoming& message) {
+  constexpr size_t kWaitingAnswersMax = 1024;
   if (message.reply.empty() || strand.stream == nullptr || strand.stream->config().no_ack ||
       (strand.replica != nullptr && strand.replica->transfers()))
     return;
-  strand.engine.strands->Of({}, kGatherStrand)
-      .Post([account = message.account, reply = std::string(message.reply)](Strand& turn) {
-        turn.Send(account, reply, {},
-                  ErrorResponse(
-                      {10077, "the disk does not answer, and the stream's queue is full", 503}));
-      });
+  Strand& answers = strand.engine.strands->Of({}, kGatherStrand);
+  // The sender cannot be paused, so beyond this its publishes time out.
+  if (answers.posted_calls() >= kWaitingAnswersMax || strand.host.IsCongested())
+    return answers.WantWork();
+  answers.Post([account = message.account, reply = std::string(message.reply)](Strand& turn) {
+    turn.Send(
+        account, reply, {},
+        ErrorResponse({10077, "the disk does not answer, and the stream's queue is full", 503}));
+  });
 }
 
 }  // namespace

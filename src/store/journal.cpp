@@ -5,6 +5,7 @@
 #include <cstring>
 #include <map>
 #include <mutex>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -89,7 +90,7 @@ struct JournalEnd {
 
 // Twice, because a replay that missed it would overwrite what the files have got since.
 bool RevokeAll(Disk& disk, const std::string& directory, const JournalEnd& end,
-               const std::vector<std::string_view>& paths) {
+               const std::set<std::string_view>& paths) {
   if (paths.empty()) return true;
   JournalBatch revocation;
   for (const std::string_view path : paths) revocation.Add(path, 0, {});
@@ -102,19 +103,30 @@ bool RevokeAll(Disk& disk, const std::string& directory, const JournalEnd& end,
   return file != nullptr && file->WriteDurably(end.offset, first + second);
 }
 
+std::set<std::string_view> PathsIn(const std::vector<FoundBatch>& batches) {
+  std::set<std::string_view> paths;
+  for (const FoundBatch& batch : batches) {
+    for (const JournalEntry& entry : batch.entries) paths.insert(entry.path);
+  }
+  return paths;
+}
+
 // Returns whether all files have their changes. If not, the journal has only those that the report
-// lists.
+// lists. `done` begins with all its paths: after a failed sync, an earlier revocation may be only
+// in the page cache.
 bool RedoEach(Disk& disk, const std::string& directory, const RedoPlan& plan, const JournalEnd& end,
-              ReplayReport& report) {
-  std::vector<std::string_view> done;
+              std::set<std::string_view> done, ReplayReport& report) {
+  const size_t all = done.size();
   for (const auto& [path, changes] : plan) {
     const std::string own(path);
     bool is_done = false;
     // A full disk gives up its reserve at the first failure.
     for (int tries = 0; tries < 2 && !is_done; ++tries) is_done = RedoFile(disk, own, changes);
-    is_done ? done.push_back(path) : (void)report.unapplied.emplace(own, disk.error());
+    if (is_done) continue;
+    report.unapplied.emplace(own, disk.error());
+    done.erase(path);
   }
-  if (done.size() == plan.size()) return true;
+  if (done.size() == all) return true;
   if (RevokeAll(disk, directory, end, done)) return false;
   for (const std::string_view path : done) report.unapplied.emplace(path, disk.error());
   return false;
@@ -145,7 +157,9 @@ Redone RedoAll(Disk& disk, const std::string& directory, JournalState state,
   // A torn batch leaves its number to the next one.
   if (!batches.empty() && IsIntact(batches.back())) ++end.number;
   const RedoPlan plan = PlanRedo(batches, report);
-  if (!below) return RedoEach(disk, directory, plan, end, report) ? Redone::kAll : Redone::kSome;
+  if (!below)
+    return RedoEach(disk, directory, plan, end, PathsIn(batches), report) ? Redone::kAll
+                                                                          : Redone::kSome;
   for (const auto& [path, changes] : plan) {
     if (!RedoFile(disk, std::string(path), changes)) return Redone::kFailed;
   }

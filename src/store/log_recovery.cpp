@@ -206,6 +206,8 @@ bool LogRecovery::LoadRow(uint64_t first, bool is_last, SectionLoader& sections)
   if (!row) return false;
   index_.AddCold(AddLoaded(first), *std::move(row));
   found_.torn.reset();  // it was written after a sync
+  // The row ends at the last message that is left, and a read finds what the file has lost.
+  checked_below_ = first + 1;
   return true;
 }
 
@@ -367,6 +369,7 @@ void LogRecovery::DropBrokenBatches() {
     const uint64_t end = batch.first + batch.messages;
     for (uint64_t sequence = batch.first; sequence < end; ++sequence) index_.Remove(sequence);
     index_.Reach(end - 1);
+    found_.report.broken_batches.push_back({batch.first, end - 1});
   }
 }
 

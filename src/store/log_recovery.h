@@ -10,13 +10,9 @@
 #include "store/block_indexer.h"
 #include "store/log_blocks.h"
 #include "store/log_index.h"
+#include "store/sequence_ranges.h"
 
 namespace martlet::store {
-
-struct SequenceRange {
-  uint64_t first = 0;
-  uint64_t last = 0;
-};
 
 /// What was found in the files of a log.
 struct LoadReport {
@@ -25,8 +21,8 @@ struct LoadReport {
   bool locked = false;         // it is unreadable because a block is encrypted with another key
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
   uint64_t lost_count = 0;     // without that bound
-  std::vector<SequenceRange> lost_ranges;  // the same sequences, in kLostMax ranges at most
-  std::optional<uint64_t> last_sequence;   // that the files had
+  std::vector<SequenceRange> lost_ranges;     // the same sequences, in kLostMax ranges at most
+  std::vector<SequenceRange> broken_batches;  // atomic ones that were dropped
 
   static constexpr size_t kLostMax = 10000;
   void AddLost(uint64_t first, uint64_t count);

@@ -39,8 +39,7 @@ LoadReport MessageLog::Load(size_t scratch_bytes) {
   }
   needs_block_ = found.needs_block;
   if (keeps_order_) torn_ = found.torn;
-  found.report.last_sequence = state().last_sequence;
-  return load_report_ = std::move(found.report);
+  return std::move(found.report);
 }
 
 bool MessageLog::ReadOffloaded(uint64_t sequence, StoredMessage& message) const {

@@ -53,8 +53,6 @@ class MessageLog {
   /// Call it once, before any other function. A log that is reported as unreadable must not be
   /// used. With fewer `scratch_bytes` than 32 for each subject it takes longer.
   LoadReport Load(size_t scratch_bytes = SIZE_MAX);
-  /// What Load() has returned.
-  const LoadReport& load_report() const { return load_report_; }
   /// Writes all changes. With `sync` they become durable, as do those of earlier calls. Returns
   /// false on failure; the messages after committed() then may or may not survive a restart, and
   /// the next call retries them.
@@ -301,7 +299,6 @@ class MessageLog {
   uint32_t next_block_bytes_ = 0;
   uint64_t to_erase_ = 0;  // see PlanErasure()
   std::optional<LogEnd> torn_;
-  LoadReport load_report_;
 };
 
 /// Tells whether the disk has refused a read since this was made. What was not found meanwhile may

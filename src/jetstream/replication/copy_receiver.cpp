@@ -103,22 +103,9 @@ bool CopyReceiver::Begin() {
   if (!cluster_.replicas().copy_slots(is_large_).Take(awaits_copy_)) return false;
   copying_.emplace().is_large = is_large_;
   if (!replica_.store().head().damaged) return true;
-  std::unique_ptr<StreamFiles> files;
-  if (replica_.store().files() != nullptr) {
-    files = std::make_unique<StreamFiles>(*strand_.disk, strand_.NewId());
-    if (!files->MakeUnfinished()) {
-      replica_.files.NoteDisk(false);
-      files->Remove();
-      End();
-      return false;
-    }
-  }
-  copying_->draft = std::make_unique<ReplicaStore>(
-      strand_,
-      StreamRecord{replica_.key().account, replica_.store().created_ns(),
-                   replica_.store().config()},
-      std::move(files));
-  return true;
+  copying_->draft = replica_.damage.NewDraft();
+  if (copying_->draft == nullptr) End();
+  return copying_.has_value();
 }
 
 // Or a member that has missed a whole turnover of its stream would hold it twice. A kill between

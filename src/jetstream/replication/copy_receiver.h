@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/notes.h"
@@ -37,6 +38,10 @@ class CopyReceiver : private ReplicaPart {
   void Install();
   void End();
   void OnGroupOpened() { install_.reset(); }
+  /// That leader gives no copy, perhaps for long, so other streams get the slot for a large one.
+  void OnLeaderDamaged() {
+    if (std::exchange(is_large_, false)) End();
+  }
 
  private:
   struct Copying {

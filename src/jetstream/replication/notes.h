@@ -532,17 +532,14 @@ struct PieceRequest {
 
 /// All that a replica has from the requested sequence up to `last`. It lacks the others.
 struct Piece {
-  /// How well it knows which messages exist.
-  enum class Standing : uint8_t {
-    kBehind,   // it has not applied the leader's last entry, and cannot
-    kCurrent,  // damage has taken messages or removals from its index
-    kExact,    // its index has the committed totals
-  };
   using IsObject = void;
   StreamKey key = {};
   uint64_t token = 0;
   uint64_t last = 0;
-  Standing standing = Standing::kBehind;
+  bool is_current = false;  // it has applied the leader's last entry
+  /// Pairs of a first and a last sequence, between which damage may have taken messages from its
+  /// index.
+  std::vector<uint64_t> suspected = {};
   std::string messages = {};              // as in an entry
   std::vector<uint64_t> unreadable = {};  // only its index has them
   bool has_read_error = false;            // so it may have some of those after all
@@ -552,7 +549,8 @@ struct Piece {
     field("key", self.key);
     field("token", self.token);
     field("last", self.last);
-    field("standing", self.standing);
+    field("is_current", self.is_current);
+    field("suspected", self.suspected);
     field("messages", self.messages);
     field("unreadable", self.unreadable);
     field("has_read_error", self.has_read_error);

@@ -10,20 +10,35 @@
 namespace martlet::jetstream {
 namespace {
 
+std::vector<SequenceRange> SuspectedIn(const note::Piece& piece) {
+  std::vector<SequenceRange> ranges;
+  for (size_t at = 1; at < piece.suspected.size(); at += 2)
+    ranges.push_back({piece.suspected[at - 1], piece.suspected[at]});
+  return ranges;
+}
+
 // All that the pieces say of each sequence.
 class PieceOffers final : public EntryReader {
  public:
-  using Standing = note::Piece::Standing;
   struct Offer {
-    Standing standing = Standing::kBehind;  // the best among those that list it
+    bool is_listed = false;   // by a current piece
+    size_t sure_listers = 0;  // the current pieces that list it and have no damage there
     std::optional<store::StoredMessage> message;
   };
 
-  PieceOffers(uint64_t last, bool takes_stubs) : last_(last), takes_stubs_(takes_stubs) {}
+  PieceOffers(SequenceRange sequences, bool takes_stubs)
+      : open_{sequences}, last_(sequences.last), takes_stubs_(takes_stubs) {}
 
   const std::map<uint64_t, Offer>& offers() const { return offers_; }
+  const std::vector<SequenceRange>& open() const { return open_; }
+  bool IsRemoved(uint64_t sequence, const Offer& offer) const {
+    const auto is_sure = [&](const auto& ranges) { return !store::RangesHave(ranges, sequence); };
+    return offer.sure_listers < static_cast<size_t>(std::ranges::count_if(suspected_, is_sure));
+  }
   bool Add(const note::Piece& piece) {
-    standing_ = piece.standing;
+    is_current_ = piece.is_current;
+    if (is_current_)
+      open_ = store::CommonRanges(open_, suspected_.emplace_back(SuspectedIn(piece)));
     for (const uint64_t sequence : piece.unreadable) List(sequence);
     return Read(piece.messages);
   }
@@ -32,7 +47,8 @@ class PieceOffers final : public EntryReader {
   Offer* List(uint64_t sequence) {
     if (sequence > last_) return nullptr;
     Offer& offer = offers_[sequence];
-    offer.standing = std::max(offer.standing, standing_);
+    offer.is_listed |= is_current_;
+    if (is_current_ && !store::RangesHave(suspected_.back(), sequence)) ++offer.sure_listers;
     return &offer;
   }
   void OnOperation(const Operation& operation) override {
@@ -45,42 +61,32 @@ class PieceOffers final : public EntryReader {
     if (offer != nullptr && takes_stubs_ && !offer->message) offer->message = stub;
   }
 
+  std::vector<SequenceRange> open_;
   const uint64_t last_;
   const bool takes_stubs_;
-  Standing standing_ = Standing::kBehind;
+  bool is_current_ = false;                            // the piece that is being read
+  std::vector<std::vector<SequenceRange>> suspected_;  // of each current piece
   std::map<uint64_t, Offer> offers_;
 };
-
-bool IsInRanges(std::span<const SequenceRange> ranges, uint64_t sequence) {
-  const auto found = std::ranges::lower_bound(ranges, sequence, {}, &SequenceRange::last);
-  return found != ranges.end() && found->first <= sequence;
-}
 
 }  // namespace
 
 std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
                                        const MergeRules& rules) {
-  using Standing = note::Piece::Standing;
   MergedPiece merged;
-  merged.last = rules.last_sequence;
-  Standing best = Standing::kCurrent;
-  for (const note::Piece& piece : pieces) {
-    merged.last = std::min(merged.last, piece.last);
-    best = std::max(best, piece.standing);
-  }
-  PieceOffers all(merged.last, rules.takes_stubs);
+  merged.last = rules.sequences.last;
+  for (const note::Piece& piece : pieces) merged.last = std::min(merged.last, piece.last);
+  PieceOffers all({rules.sequences.first, merged.last}, rules.takes_stubs);
   if (!std::ranges::all_of(pieces, [&](const note::Piece& piece) { return all.Add(piece); }))
     return std::nullopt;
   EntryWriter messages;
   for (const auto& [sequence, offer] : all.offers()) {
-    if (offer.standing != best) {
-      if (best == Standing::kExact || !offer.message) continue;
-      if (!IsInRanges(rules.doubtful, sequence)) {
-        merged.has_declined = true;
-        continue;
-      }
-    }
-    if (!offer.message) {
+    const bool is_removed = all.IsRemoved(sequence, offer);
+    const bool exists = offer.is_listed ? !is_removed || rules.distrusts_gaps
+                                        : !is_removed && rules.trusts_replicas_behind;
+    if (!exists) {
+      merged.has_declined |= offer.is_listed || !is_removed;
+    } else if (!offer.message) {
       merged.unreadable.push_back(sequence);
     } else if (offer.message->stub_bytes) {
       messages.AddStub(*offer.message);
@@ -89,19 +95,16 @@ std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
     }
   }
   merged.messages = messages.Take();
+  merged.open = all.open();
   return merged;
 }
 
-std::vector<SequenceRange> SuspectedRanges(const store::MessageLog& log,
-                                           const LogTotals& expected) {
+std::vector<SequenceRange> SuspectedRanges(const store::MessageLog& log, const LogTotals& expected,
+                                           std::vector<SequenceRange> found) {
   const store::LogState& state = log.state();
-  std::vector<SequenceRange> ranges = log.load_report().lost_ranges;
-  if (const auto loaded = log.load_report().last_sequence;
-      loaded && *loaded < expected.last_sequence)
-    ranges.push_back({*loaded + 1, expected.last_sequence});
   store::LoadReport gaps;
-  AddGaps(ranges, log, gaps);
-  if (state.messages + gaps.lost_count >= expected.messages) return ranges;
+  AddGaps(found, log, gaps);
+  if (state.messages + gaps.lost_count >= expected.messages) return found;
   // What the gaps cannot hold was before the first message.
   const uint64_t end = expected.last_sequence + 1;
   const uint64_t first = state.messages == 0 ? end : state.first_sequence;

@@ -11,34 +11,40 @@
 #include "jetstream/stream/records.h"
 #include "store/log_recovery.h"
 #include "store/message_log.h"
+#include "store/sequence_ranges.h"
 
 namespace martlet::jetstream {
 
 using store::SequenceRange;
 
 struct MergeRules {
-  uint64_t last_sequence = 0;  // of the stream
-  bool takes_stubs = false;    // their bodies are still in the bucket
-  /// Where a message counts that only a replica has which is behind, and may have missed its
-  /// removal.
-  std::span<const SequenceRange> doubtful = {};
+  SequenceRange sequences;   // from the first of the pieces to the last of the stream
+  bool takes_stubs = false;  // their bodies are still in the bucket
+  /// A message in an open range counts although only a replica has it which is behind, and may have
+  /// missed its removal.
+  bool trusts_replicas_behind = false;
+  /// A gap in a replica is no proof of a removal, because one has a loss that it has not noticed.
+  bool distrusts_gaps = false;
 };
 
 struct MergedPiece {
   uint64_t last = 0;                 // the last sequence that all pieces cover
   std::string messages;              // as in an entry
   std::vector<uint64_t> unreadable;  // they exist, and no piece has them
-  bool has_declined = false;         // a message that `doubtful` could have let in
+  std::vector<SequenceRange> open;   // where every current replica may have lost messages
+  bool has_declined = false;         // a message that other rules could have let in
 };
 
-/// The pieces with the best standing say which messages exist, and any piece may supply one.
-/// They begin at the same sequence. Nothing: one is malformed.
+/// A message exists if a current piece lists it, unless another one lacks it where that has no
+/// damage: then it was removed. Any piece may supply a message. They begin at the same sequence.
+/// Nothing: one is malformed.
 std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
                                        const MergeRules& rules);
 
-/// The sequences whose messages `log` may have lost. Its load has found them, unless those are
-/// too few to explain what it lacks; then any gap may be a loss.
-std::vector<SequenceRange> SuspectedRanges(const store::MessageLog& log, const LogTotals& expected);
+/// The sequences whose messages `log` may have lost: those that its load has `found`, unless these
+/// are too few to explain what it lacks; then any gap may be a loss.
+std::vector<SequenceRange> SuspectedRanges(const store::MessageLog& log, const LogTotals& expected,
+                                           std::vector<SequenceRange> found);
 
 /// Adds the sequences in these ranges that `log` lacks.
 void AddGaps(std::span<const SequenceRange> ranges, const store::MessageLog& log,

@@ -14,6 +14,7 @@ namespace martlet::jetstream {
 void PieceSender::OnRequest(ServerId from, const note::PieceRequest& request) {
   asker_ = from;
   request_ = request;
+  if (request.group == replica_.group().id()) replica_.receiver.OnLeaderDamaged();
   replica_.Poke();
 }
 
@@ -35,14 +36,11 @@ void PieceSender::Serve() {
 }
 
 note::Piece PieceSender::Read(const note::PieceRequest& request) {
-  using Standing = note::Piece::Standing;
   const ReplicaStore& own = replica_.store();
   const uint64_t applied = replica_.group().applied().index;
   note::Piece piece = {.key = replica_.key(), .token = request.token, .last = UINT64_MAX};
-  // Its messages may be those of an earlier group, which gave the same sequences to others.
-  if (applied == 0 && own.head().damaged) return piece;
-  if (CanApply() && applied == request.index)
-    piece.standing = own.has_expected_totals() ? Standing::kExact : Standing::kCurrent;
+  if (replica_.damage.MayBeOfEarlierGroup()) return piece;
+  piece.is_current = CanApply() && applied == request.index;
   const uint64_t bytes = std::clamp<uint64_t>(request.bytes, 1, CopyPace::kBytesMax);
   const store::MessageLog& log = *own.log();
   const store::SubjectFilter all;
@@ -64,6 +62,9 @@ note::Piece PieceSender::Read(const note::PieceRequest& request) {
   }
   if (at != 0) piece.last = at - 1;
   piece.messages = messages.Take();
+  const store::SequenceRange covered = {request.next, piece.last};
+  for (const auto [first, last] : store::CommonRanges(replica_.damage.Suspected(), {&covered, 1}))
+    piece.suspected.insert(piece.suspected.end(), {first, last});
   return piece;
 }
 

@@ -15,6 +15,12 @@ bool ReplicaDamage::stands_for_election() const {
   return lacks_sound_leader_ && !replica_.group().is_leader();
 }
 
+bool ReplicaDamage::MayBeOfEarlierGroup() const {
+  const ReplicaRecord& head = replica_.store().head();
+  return head.damaged && replica_.group().applied().index == 0 &&
+         head.damaged_in != head.member.group;
+}
+
 void ReplicaDamage::CheckTotals() {
   const uint64_t applied = replica_.group().applied().index;
   if (applied == 0 || applied < trusted_from_ || replica_.is_malformed() ||
@@ -24,7 +30,9 @@ void ReplicaDamage::CheckTotals() {
 }
 
 void ReplicaDamage::Note(const std::string& what) {
-  if (std::exchange(replica_.store().head().damaged, true)) return;
+  ReplicaRecord& head = replica_.store().head();
+  if (std::exchange(head.damaged, true)) return;
+  head.damaged_in = head.member.group;
   damaged_since_ = replica_.now();
   lacks_sound_leader_ = false;
   if (replica_.has_other_voters())
@@ -61,7 +69,7 @@ std::unique_ptr<ReplicaStore> ReplicaDamage::NewDraft() {
 
 std::vector<SequenceRange> ReplicaDamage::Suspected() const {
   const ReplicaStore& own = replica_.store();
-  return SuspectedRanges(*own.log(), own.head().totals);
+  return SuspectedRanges(*own.log(), own.head().totals, own.lost_at_load());
 }
 
 void ReplicaDamage::GiveUp(const store::MessageLog& left, store::LoadReport lost,

@@ -28,6 +28,9 @@ class ReplicaDamage : private ReplicaPart {
   /// hands over to any sound member that turns up.
   bool stands_for_election() const;
 
+  /// Such a group may have given the same sequences to other messages.
+  bool MayBeOfEarlierGroup() const;
+
   void CheckTotals();
   void Note(const std::string& what);
   /// Returns false if no other member can help, and the message must be given up.

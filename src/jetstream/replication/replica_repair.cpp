@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "jetstream/replication/cluster.h"
-#include "jetstream/replication/piece_merge.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 
@@ -128,17 +127,26 @@ bool ReplicaRepair::Merge() {
   pass.pace.OnPiece(replica_.now() - pass.asked_at);
   pass.pieces.insert_or_assign(cluster_.self(), replica_.damage.pieces.Read(pass.request));
   std::vector<note::Piece> pieces;
+  std::map<ServerId, std::vector<uint64_t>> refused;
   for (auto& [server, piece] : std::exchange(pass.pieces, {})) {
-    if (piece.has_read_error) pass.unreadable.insert(server);
+    if (piece.has_read_error) refused[server] = piece.unreadable;
     pieces.push_back(std::move(piece));
   }
   ReplicaStore& own = replica_.store();
-  const std::optional<MergedPiece> merged =
-      MergePieces(pieces, {.last_sequence = own.head().totals.last_sequence,
-                           .takes_stubs = !own.offload().empty(),
-                           .doubtful = pass.doubtful});
+  pass.rules.sequences = {pass.request.next, own.head().totals.last_sequence};
+  pass.rules.takes_stubs = !own.offload().empty();
+  const std::optional<MergedPiece> merged = MergePieces(pieces, pass.rules);
   if (!merged) return false;
-  for (const uint64_t sequence : merged->unreadable) pass.lost.AddLost(sequence, 1);
+  for (const uint64_t sequence : merged->unreadable) {
+    pass.lost.AddLost(sequence, 1);
+    for (const auto& [server, sequences] : refused) {
+      if (std::ranges::binary_search(sequences, sequence)) pass.unreadable.insert(server);
+    }
+  }
+  for (const SequenceRange& range : merged->open) {
+    const bool adjoins = !pass.open.empty() && pass.open.back().last + 1 == range.first;
+    (adjoins ? pass.open.back() : pass.open.emplace_back(range)).last = range.last;
+  }
   pass.has_declined |= merged->has_declined;
   pass.request.next = merged->last + 1;
   return pass.draft->AddCopied(merged->messages) && replica_.files.NoteDisk(pass.draft->Write());
@@ -147,22 +155,31 @@ bool ReplicaRepair::Merge() {
 void ReplicaRepair::Finish() {
   const LogTotals& expected = replica_.store().head().totals;
   const store::LogState& found = pass_->draft->log()->state();
-  const bool is_whole = found.messages == expected.messages && found.bytes == expected.bytes;
-  if (!is_whole) {
+  store::LoadReport lost = pass_->lost;
+  const bool lacks_others = found.messages + lost.lost_count < expected.messages;
+  store::LoadReport doubtful = lost;
+  AddGaps(pass_->open, *pass_->draft->log(), doubtful);
+  const bool is_whole =
+      found.messages == expected.messages && found.bytes == expected.bytes && lost.lost_count == 0;
+  // Equal totals are no proof: a message that has returned may stand in for a lost one.
+  if (!is_whole || doubtful.lost_count > 0) {
     Servers missing = Required();
     std::erase_if(missing, [&](ServerId server) { return pass_->asked.contains(server); });
     missing.insert(pass_->unreadable.begin(), pass_->unreadable.end());
     if (!missing.empty()) return Await(missing);
   }
   // Only now is it worth the risk that messages return whose removal a replica has missed.
-  if (found.messages < expected.messages && pass_->has_declined && pass_->doubtful.empty()) {
-    if (std::vector<SequenceRange> doubtful = replica_.damage.Suspected(); !doubtful.empty()) {
-      DropPass();
-      if (Begin()) pass_->doubtful = std::move(doubtful);
-      return replica_.Poke();
-    }
+  if (lacks_others && pass_->has_declined && !pass_->rules.trusts_replicas_behind) {
+    const MergeRules rules = {
+        .sequences = {},
+        .trusts_replicas_behind = true,
+        .distrusts_gaps = found.messages + doubtful.lost_count < expected.messages};
+    DropPass();
+    if (Begin()) pass_->rules = rules;
+    return replica_.Poke();
   }
-  Install(is_whole) ? End() : RetryLater();
+  if (lacks_others) lost = std::move(doubtful);
+  Install(is_whole ? std::nullopt : std::optional(std::move(lost))) ? End() : RetryLater();
 }
 
 void ReplicaRepair::Await(const Servers& servers) {
@@ -181,18 +198,21 @@ void ReplicaRepair::Await(const Servers& servers) {
                       "Removing it from the cluster gives these messages up for good");
 }
 
-bool ReplicaRepair::Install(bool is_whole) {
+bool ReplicaRepair::Install(std::optional<store::LoadReport> lost) {
   ReplicaStore& draft = *pass_->draft;
   CHECK(replica_.group().applied().index == pass_->index);
   StreamRecord rest = replica_.store().Record();
   ReplicaRecord& head = *rest.replica;
   head.member.set_position(replica_.group().applied());
   head.damaged = false;
-  if (!is_whole) replica_.damage.GiveUp(*draft.log(), std::move(pass_->lost), head);
+  const bool is_whole = !lost;
+  if (lost) replica_.damage.GiveUp(*draft.log(), *std::move(lost), head);
   const uint64_t last = head.totals.last_sequence;
   StreamFiles* const files = draft.files();
-  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) && draft.Save(true) &&
-                               (files == nullptr || files->Finish())))
+  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) &&
+                               (replica_.damage.MayBeOfEarlierGroup() ||
+                                draft.MergeIds(replica_.store().recent_ids())) &&
+                               draft.Save(true) && (files == nullptr || files->Finish())))
     return false;
   // If the old files stay, the next start removes them.
   replica_.SwapStore(pass_->draft);

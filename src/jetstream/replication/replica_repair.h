@@ -4,12 +4,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/notes.h"
+#include "jetstream/replication/piece_merge.h"
 #include "jetstream/replication/replica_part.h"
 #include "jetstream/replication/replica_store.h"
 
@@ -20,7 +22,7 @@ namespace martlet::jetstream {
 /// merges these into a draft, which replaces its store. The others copy that as usual.
 ///
 /// Ownership:  its replica's.
-/// Invariants: a draft that lacks messages is installed only if every member has answered each
+/// Invariants: a draft that may lack messages is installed only if every member has answered each
 ///             request of its pass, or the meta state says that its replica is gone.
 class ReplicaRepair : private ReplicaPart {
  public:
@@ -40,10 +42,11 @@ class ReplicaRepair : private ReplicaPart {
   struct Pass {
     uint64_t index = 0;
     std::unique_ptr<ReplicaStore> draft;
-    Servers asked;                               // they have answered all earlier requests
-    Servers unreadable;                          // their disks have refused a read
-    std::vector<store::SequenceRange> doubtful;  // see MergeRules
-    store::LoadReport lost;
+    Servers asked;       // they have answered all earlier requests
+    Servers unreadable;  // their disks have refused to read a message that all others lack
+    MergeRules rules;
+    store::LoadReport lost;           // messages that are known to exist
+    std::vector<SequenceRange> open;  // see MergedPiece
     bool has_declined = false;
     CopyPace pace;
     note::PieceRequest request;  // without a token, none is under way
@@ -63,7 +66,7 @@ class ReplicaRepair : private ReplicaPart {
   bool Merge();
   void Finish();
   void Await(const Servers& servers);
-  bool Install(bool is_whole);
+  bool Install(std::optional<store::LoadReport> lost);
   void DropPass();
   void RetryLater();
 

@@ -106,9 +106,13 @@ bool ReplicaStore::Load() {
   std::shared_ptr<store::MessageLog> log = NewLog();
   log->InheritUnsynced(*log_);
   SetLog(std::move(log));
-  is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence) &&
-               !log_->Load(context_.engine.LoadScratchBytes()).unreadable;
-  is_loaded_ = is_loaded_ && LoadIds();
+  is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence);
+  if (!is_loaded_) return false;
+  store::LoadReport report = log_->Load(context_.engine.LoadScratchBytes());
+  if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
+    report.AddLost(last + 1, written_.last_sequence - last);
+  lost_at_load_ = std::move(report.lost_ranges);
+  is_loaded_ = !report.unreadable && LoadIds();
   return is_loaded_ && ApplyUnwritten();
 }
 
@@ -116,17 +120,26 @@ bool ReplicaStore::LoadIds() {
   if (id_files_ != nullptr) return true;
   auto files = std::make_unique<IdFiles>(context_, *files_);
   RecentIds saved;
-  const uint64_t last = written_.last_sequence;
-  if (!files->Load(last, OldIdsNs(), recent_ids_.empty() ? &saved : nullptr)) return false;
-  if (!saved.empty()) {
-    // Damage and earlier releases leave gaps. IdRecall finds the ids before the first.
-    const store::ReadCheck reads(*log_);
-    RecentIds all;
-    RecallIds(context_, *log_, saved.oldest().sequence, last + 1, saved, all);
-    if (reads.failed()) return false;
-    recent_ids_.AddChunks(all.TakeChunks());
-  }
+  // A replica saves only committed ids, and gets lost messages back from its peers.
+  if (!files->Load(written_.last_sequence, {}, OldIdsNs(),
+                   recent_ids_.empty() ? &saved : nullptr) ||
+      !MergeIds(saved))
+    return false;
   id_files_ = std::move(files);
+  return true;
+}
+
+// Damage and earlier releases leave gaps in them. IdRecall finds the ids before the first.
+bool ReplicaStore::MergeIds(const RecentIds& others) {
+  if (others.empty()) return true;
+  const uint64_t from = std::min(others.oldest().sequence,
+                                 (recent_ids_.empty() ? others : recent_ids_).oldest().sequence);
+  const store::ReadCheck reads(*log_);
+  RecentIds all;
+  RecallIds(context_, *log_, from, log_->state().last_sequence + 1, others, all);
+  if (reads.failed()) return false;
+  (void)recent_ids_.TakeChunks();
+  recent_ids_.AddChunks(all.TakeChunks());
   return true;
 }
 

@@ -72,10 +72,14 @@ class ReplicaStore final : private EntryReader {
   RecentIds& recent_ids() { return recent_ids_; }
   /// From the stream whose log it has taken over.
   void TakeIds(RecentIds& ids, std::unique_ptr<IdFiles> files);
+  /// Adds those of messages that it lacks. False: a read has failed.
+  bool MergeIds(const RecentIds& others);
   void RemoveOldIds();
   /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
   /// called then.
   bool is_loaded() const { return is_loaded_; }
+  /// Where the last Load() has missed messages.
+  const std::vector<store::SequenceRange>& lost_at_load() const { return lost_at_load_; }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
   /// What was applied since the last Save().
@@ -194,6 +198,7 @@ class ReplicaStore final : private EntryReader {
   std::unique_ptr<IdFiles> id_files_;  // null without files, and until they are loaded
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;
+  std::vector<store::SequenceRange> lost_at_load_;
   bool is_loaded_ = true;
   bool has_erased_ = false;
   bool has_queues_ = false;      // a consumer has had a QueueRecord

@@ -94,7 +94,11 @@ bool IdFiles::Encrypt(store::Disk& disk, const std::string& directory) {
          });
 }
 
-bool IdFiles::Load(uint64_t last, int64_t old_ns, RecentIds* ids) {
+bool IdFiles::Load(uint64_t last, const store::LoadReport& damage, int64_t old_ns, RecentIds* ids) {
+  const auto is_lost = [&](uint64_t sequence) {
+    return sequence > last || store::RangesHave(damage.lost_ranges, sequence) ||
+           store::RangesHave(damage.broken_batches, sequence);
+  };
   const auto files = ListIdFiles(disk_, directory_);
   if (!files) return false;
   segments_.clear();
@@ -107,7 +111,7 @@ bool IdFiles::Load(uint64_t last, int64_t old_ns, RecentIds* ids) {
     const size_t at = ids != nullptr ? count : segments_.size() - 1 - count;
     if (ids == nullptr && gathered_ != 0) {
       segments_[at].newest_ns = segments_[at + 1].newest_ns;
-    } else if (!LoadSegment(segments_[at], last, old_ns, ids)) {
+    } else if (!LoadSegment(segments_[at], is_lost, old_ns, ids)) {
       return false;
     }
   }
@@ -115,7 +119,8 @@ bool IdFiles::Load(uint64_t last, int64_t old_ns, RecentIds* ids) {
   return true;
 }
 
-bool IdFiles::LoadSegment(Segment& segment, uint64_t last, int64_t old_ns, RecentIds* ids) {
+bool IdFiles::LoadSegment(Segment& segment, absl::FunctionRef<bool(uint64_t)> is_lost,
+                          int64_t old_ns, RecentIds* ids) {
   RecentIds found;
   bool is_whole = false;
   if (!ReadIdFile(disk_, segment.path, found, is_whole)) return false;
@@ -125,18 +130,19 @@ bool IdFiles::LoadSegment(Segment& segment, uint64_t last, int64_t old_ns, Recen
                              " are damaged or were being written in a crash; a retry of a message "
                              "that has left the stream may be stored again");
   }
-  const bool is_ahead = !found.empty() && found.newest().sequence > last;
+  bool has_lost = false;
+  found.ForEach([&](const RecentIds::Id& id) { has_lost |= is_lost(id.sequence); });
   RecentIds kept;
   found.ForEach([&](const RecentIds::Id& id) {
-    if (id.sequence > last) return;
-    if (is_ahead) kept.Add(id.text, id.sequence, id.time_ns);
+    if (is_lost(id.sequence)) return;
+    if (has_lost) kept.Add(id.text, id.sequence, id.time_ns);
     segment.newest_ns = std::max(segment.newest_ns, id.time_ns);
     if (id.sequence <= gathered_) return;  // after a failure, two files may have it
     gathered_ = id.sequence;
     if (ids != nullptr && id.time_ns > old_ns) ids->Add(id.text, id.sequence, id.time_ns);
   });
   // The id of a message that a crash has taken must not turn its retry into a duplicate.
-  return !is_ahead || ReplaceIdFile(disk_, directory_, segment.path, kept);
+  return !has_lost || ReplaceIdFile(disk_, directory_, segment.path, kept);
 }
 
 bool IdFiles::Lacks(const RecentIds& ids, uint64_t sequence, int64_t old_ns) {
@@ -152,7 +158,7 @@ bool IdFiles::Lacks(const RecentIds& ids, uint64_t sequence, int64_t old_ns) {
   return lacks || !pending_.empty();
 }
 
-bool IdFiles::Gather(const RecentIds& ids, uint64_t needed, uint64_t last, int64_t old_ns) {
+bool IdFiles::Gather(const RecentIds& ids, uint64_t needed, uint64_t committed, int64_t old_ns) {
   // A slow stream should not keep a whole file of old ids.
   constexpr uint64_t kSmallBytes = 64 << 10;
   while (Lacks(ids, needed, old_ns)) {
@@ -174,15 +180,16 @@ bool IdFiles::Gather(const RecentIds& ids, uint64_t needed, uint64_t last, int64
       return true;
     }
     if (!is_open() && !BeginFile()) return false;
-    Encode(ids, last);
+    Encode(ids, needed, committed);
     if (gathered_ >= needed) return true;
     if (!Write(true)) return false;
   }
   return true;
 }
 
-void IdFiles::Encode(const RecentIds& ids, uint64_t last) {
+void IdFiles::Encode(const RecentIds& ids, uint64_t needed, uint64_t committed) {
   constexpr size_t kBytesBesideText = 12;
+  const uint64_t last = std::max(needed, committed);
   RecentIds taken;
   uint64_t bytes = file_bytes_ + pending_.size();
   bool is_full = false;
@@ -192,7 +199,7 @@ void IdFiles::Encode(const RecentIds& ids, uint64_t last) {
     gathered_ = std::max(gathered_, id.sequence);
     pending_ns_ = std::max(pending_ns_, id.time_ns);
     bytes += id.text.size() + kBytesBesideText;
-    is_full = bytes >= kIdFileBytes;
+    is_full = bytes >= kIdFileBytes && id.sequence <= committed;
     return !is_full;
   });
   if (!is_full) gathered_ = std::max(gathered_, last);

@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include <absl/functional/function_ref.h>
+
 #include "jetstream/context.h"
 #include "jetstream/stream/recent_ids.h"
 #include "jetstream/stream/stream_files.h"
@@ -34,17 +36,19 @@ class IdFiles {
   /// Gives each plain file an encrypted copy. REQUIRES: the disk has a cipher.
   static bool Encrypt(store::Disk& disk, const std::string& directory);
 
-  /// Before all else, unless the stream is new. Ids behind the `last` sequence are removed for
-  /// good. `ids` is empty; null: the caller has them already, and only the newest file is read.
-  bool Load(uint64_t last, int64_t old_ns, RecentIds* ids);
+  /// Before all else, unless the stream is new. Ids behind the `last` sequence, and those of
+  /// messages that the load of the log has missed, are removed for good. `ids` is empty; null: the
+  /// caller has them already, and only the newest file is read.
+  bool Load(uint64_t last, const store::LoadReport& damage, int64_t old_ns, RecentIds* ids);
 
   /// Whether an id up to that sequence still has to be written.
   bool Lacks(const RecentIds& ids, uint64_t sequence, int64_t old_ns);
   /// Whether a few more ids need no new file.
   bool is_open() const { return file_ != nullptr; }
-  /// If it lacks one up to `needed`, it takes those, and as many up to `last` as fit in the file.
-  /// It writes and syncs the files that become full. One of the next three must follow.
-  bool Gather(const RecentIds& ids, uint64_t needed, uint64_t last, int64_t old_ns);
+  /// If it lacks one up to `needed`, it takes those, and as many `committed` ones as fit in the
+  /// file. It writes and syncs the files that become full, but no id that is not committed. One of
+  /// the next three must follow.
+  bool Gather(const RecentIds& ids, uint64_t needed, uint64_t committed, int64_t old_ns);
   /// Through the shard's journal. Stage() does not wait.
   void Stage();
   bool Apply(bool durable);
@@ -59,8 +63,9 @@ class IdFiles {
     int64_t newest_ns = 0;
   };
 
-  bool LoadSegment(Segment& segment, uint64_t last, int64_t old_ns, RecentIds* ids);
-  void Encode(const RecentIds& ids, uint64_t last);
+  bool LoadSegment(Segment& segment, absl::FunctionRef<bool(uint64_t)> is_lost, int64_t old_ns,
+                   RecentIds* ids);
+  void Encode(const RecentIds& ids, uint64_t needed, uint64_t committed);
   bool BeginFile();
   bool WritePending(bool sync);
   bool Fail();

@@ -219,6 +219,7 @@ struct ReplicaRecord {
   bool is_blank = false;      // no entry has changed it since it was made
   int64_t redeclared_ns = 0;  // see Assignment
   std::optional<LossRecord> loss = {};
+  raft::GroupId damaged_in = 0;  // the group in which its files were last found to be damaged
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -233,6 +234,7 @@ struct ReplicaRecord {
     field("is_blank", self.is_blank);
     field.Optional("redeclared", self.redeclared_ns);
     field.Optional("loss", self.loss);
+    field.Optional("damaged_in", self.damaged_in);
   }
 };
 

@@ -73,7 +73,7 @@ absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, b
   return absl::OkStatus();
 }
 
-absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
+absl::Status EncryptStreams(store::Disk& disk, base::Log& log, bool has_left_journal) {
   if (disk.cipher() == nullptr) return absl::OkStatus();
   if (!EmptyTrash(disk)) {
     log.Write(base::LogLevel::kWarning,
@@ -91,6 +91,11 @@ absl::Status EncryptStreams(store::Disk& disk, base::Log& log) {
   std::erase_if(ids,
                 [&](const std::string& id) { return !IsPlain(StreamFiles(disk, id), disk, log); });
   if (ids.empty()) return absl::OkStatus();
+  if (has_left_journal) {
+    return absl::UnavailableError(
+        "cannot encrypt the streams, because the journal has plain changes that a file refuses. "
+        "Start without the key until all streams are online");
+  }
   log.Write(base::LogLevel::kInfo, "JetStream encrypts the files of " + std::to_string(ids.size()) +
                                        " existing stream" + (ids.size() == 1 ? "" : "s"));
   for (const std::string& id : ids) {

@@ -22,6 +22,6 @@ absl::Status UnlockStreams(store::Disk& disk, const JetStreamOptions& options, b
 /// Encrypts the streams that were written without a key and the cluster's state, if the disk has a
 /// cipher. Call it after the journal was replayed, and before any stream is loaded. It may be
 /// interrupted and repeated.
-absl::Status EncryptStreams(store::Disk& disk, base::Log& log);
+absl::Status EncryptStreams(store::Disk& disk, base::Log& log, bool has_left_journal = false);
 
 }  // namespace martlet::jetstream

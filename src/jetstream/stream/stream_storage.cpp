@@ -90,7 +90,8 @@ bool StreamStorage::Load() {
 }
 
 bool StreamStorage::LoadIds(RecentIds* ids) {
-  return id_files_ == nullptr || id_files_->Load(log_.state().last_sequence, OldIdsNs(), ids);
+  return id_files_ == nullptr ||
+         id_files_->Load(log_.state().last_sequence, damage_, OldIdsNs(), ids);
 }
 
 void StreamStorage::OnIdsResumed() {
@@ -112,8 +113,19 @@ bool StreamStorage::OwesIds() const {
 
 // Beyond `needed` only committed messages count: a crash may keep an id and take its message.
 bool StreamStorage::GatherIds(uint64_t needed) {
-  return id_files_->Gather(stream_.recent_ids(), needed, std::max(needed, log_.committed()),
-                           OldIdsNs());
+  return id_files_->Gather(stream_.recent_ids(), needed, log_.committed(), OldIdsNs());
+}
+
+// Without the journal, an id is written after its message and, if that came in an earlier commit,
+// before its removal. So a kill leaves no id that would turn a lost message into a duplicate.
+bool StreamStorage::WriteIds(bool sync) {
+  return GatherIds(std::min(removed_up_to_, log_.committed())) && id_files_->Write(sync);
+}
+
+bool StreamStorage::CommitBlocks(bool sync) {
+  if (!log_.Commit(sync)) return false;
+  (void)WriteIds(sync);  // the messages are stored, and the next commit tries again
+  return true;
 }
 
 // A removal and the id of its message are in one batch of the journal. Where that has been needed,
@@ -199,7 +211,7 @@ void StreamStorage::ApplyBackground(bool durable) {
 bool StreamStorage::CommitUnsynced() {
   const bool sync = std::exchange(wants_sync_, false);
   const bool is_prepared = positions_.Prepare(log_, sync) && WriteIds(sync);
-  return Conclude(is_prepared ? log_.Commit(sync) : log_.Apply(false)) && FinishErasure();
+  return Conclude(is_prepared ? CommitBlocks(sync) : log_.Apply(false)) && FinishErasure();
 }
 
 void StreamStorage::Sync() {
@@ -207,7 +219,7 @@ void StreamStorage::Sync() {
   NoteCacheUse();  // so that its files get closed
   // A reload may have turned the journal off. The end of its last commit asks for another sync.
   if (is_journaled() || log_.has_background() ||
-      (positions_.Prepare(log_, true) && WriteIds(true) && log_.Commit(true))) {
+      (positions_.Prepare(log_, true) && WriteIds(true) && CommitBlocks(true))) {
     log_.SaveReached();
   } else {
     context_.host.Report(base::LogLevel::kError, "JetStream cannot sync '" + stream_.Label() +

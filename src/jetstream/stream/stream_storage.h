@@ -147,7 +147,8 @@ class StreamStorage {
   /// Whether a removal that is not committed would take an id with it.
   bool OwesIds() const;
   bool GatherIds(uint64_t needed);
-  bool WriteIds(bool sync) { return GatherIds(removed_up_to_) && id_files_->Write(sync); }
+  bool WriteIds(bool sync);
+  bool CommitBlocks(bool sync);
   bool FinishErasure();
   void EraseOffloaded(uint64_t sequence);
   StreamRecord Record(const StreamConfig& config) const;

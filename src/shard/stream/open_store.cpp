@@ -40,7 +40,9 @@ uint64_t BytesBelow(const std::filesystem::path& directory) {
   return bytes;
 }
 
-absl::Status ReplayJournal(store::FileDisk& disk, const std::string& store_dir, base::Log& log) {
+// Returns whether a journal is left.
+absl::StatusOr<bool> ReplayJournal(store::FileDisk& disk, const std::string& store_dir,
+                                   base::Log& log) {
   std::optional<store::ReplayReport> report = store::Journal::Recover(disk);
   if (!report) report = store::Journal::Recover(disk);  // a full disk has the reserve now
   if (!report) {
@@ -56,7 +58,7 @@ absl::Status ReplayJournal(store::FileDisk& disk, const std::string& store_dir, 
     log.Write(base::LogLevel::kError, "JetStream found " + std::to_string(report->damaged_batches) +
                                           " damaged batches in its journal: check the disk");
   }
-  return absl::OkStatus();
+  return !report->left.empty();
 }
 
 }  // namespace
@@ -99,8 +101,10 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOption
                                             store::ForeignDirectory(store_dir) + ": mount it at " +
                                             store_dir + ", or a container will lose them");
   }
-  if (auto status = ReplayJournal(**disk, store_dir, log); !status.ok()) return status;
-  if (auto status = jetstream::EncryptStreams(**disk, log); !status.ok()) return status;
+  const absl::StatusOr<bool> has_left_journal = ReplayJournal(**disk, store_dir, log);
+  if (!has_left_journal.ok()) return has_left_journal.status();
+  if (auto status = jetstream::EncryptStreams(**disk, log, *has_left_journal); !status.ok())
+    return status;
   return disk;
 }
 
@@ -117,7 +121,8 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
     if (auto status = jetstream::UnlockStreams(**disk, options, log); !status.ok()) return status;
   }
   // There is a journal only if the disk has refused a write while the streams closed.
-  if (auto status = ReplayJournal(**disk, options.store_dir, log); !status.ok()) return status;
+  if (auto status = ReplayJournal(**disk, options.store_dir, log).status(); !status.ok())
+    return status;
   return disk;
 }
 

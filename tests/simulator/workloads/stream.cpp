@@ -59,9 +59,7 @@ class StreamWorkload {
     const std::string what = absl::StrCat(id, " as ", sequence);
     if (ids_.try_emplace(sequence, id).first->second != id)
       Fail("two messages have one sequence", what);
-    // A restart forgets the ids of messages that have left the stream.
-    const bool remembers = retention_ == "limits" || world_.IsCalmSince(0);
-    if (sequences_.try_emplace(id, sequence).first->second != sequence && remembers)
+    if (sequences_.try_emplace(id, sequence).first->second != sequence)
       Fail("a message is stored twice", what);
   }
 

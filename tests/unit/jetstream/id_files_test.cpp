@@ -118,6 +118,23 @@ TEST(IdFiles, AnIdBehindTheLastMessageNeverComesBack) {
   EXPECT_EQ(one.Put(2), R"({"stream":"S","seq":3})");
 }
 
+TEST(IdFiles, TheIdOfATornMessageIsForgotten) {
+  StreamWithIds one(R"("retention":"interest","persist_mode":"async")");
+  one.Put(1);
+  one.world.Pass(kSecondNs);
+  const std::string block = one.world.Find("S")->storage().files()->Blocks()->PathOf(1);
+  std::string text;
+  ASSERT_TRUE(one.disk.ReadIfPresent(block, SIZE_MAX, text));
+  one.Put(2);
+  one.world.Kill();
+  one.disk.Truncate(block, text.size() + 30);
+  one.world.Start();
+  ASSERT_GE(one.state().last_sequence, 2U);
+  one.world.Start();
+  EXPECT_TRUE(one.IsKnown(1));
+  EXPECT_THAT(one.Put(2), testing::Not(testing::HasSubstr("duplicate")));
+}
+
 TEST(IdFiles, DamageCostsOnlyTheIdsOfRemovedMessages) {
   StreamWithIds one(R"("max_msgs":5)");
   for (int id = 1; id <= 6; ++id) one.Put(id);

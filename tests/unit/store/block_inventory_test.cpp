@@ -173,6 +173,33 @@ TEST_F(Inventory, WhatAReplicaCutsOffIsNoLoss) {
   EXPECT_EQ(log_->state().last_sequence, 30U);
 }
 
+// After a failed sync the page cache shows a revocation that a power cut would take.
+TEST(LeftJournal, NeverOverwritesWhatAFileHasGotSince) {
+  for (int64_t calls = 0; calls < 12; ++calls) {
+    SimulatedDisk disk(1);
+    for (const char* const path : {"d/refuses", "d/other"})
+      ASSERT_TRUE(disk.Open(path, Disk::Mode::kNew)->Sync() && disk.SyncDirectory("d"));
+    Journal journal(disk, 1);
+    journal.Add("d/refuses", 0, "old", true);
+    journal.Add("d/other", 0, "old", true);
+    ASSERT_TRUE(journal.Commit());
+    const auto refuse = [](const std::string& path) { return path == "d/refuses"; };
+    disk.set_fault(refuse);
+    disk.FailOnceAfter(calls);
+    (void)Journal::Recover(disk);
+    disk.Heal();
+    disk.set_fault(refuse);
+    ASSERT_FALSE(Journal::Recover(disk).value().unapplied.contains("d/other"));
+    ASSERT_TRUE(disk.Open("d/other", Disk::Mode::kExisting)->WriteDurably(0, "new"));
+    disk.Heal();
+    disk.Crash([] { return false; });
+    ASSERT_TRUE(Journal::Recover(disk));
+    std::string text;
+    ASSERT_TRUE(disk.ReadIfPresent("d/other", SIZE_MAX, text));
+    EXPECT_EQ(text, "new") << calls;
+  }
+}
+
 // A small commit goes through the journal, and a large one does not.
 TEST(KilledCommit, ThatBeginsABlockLeavesNoGap) {
   for (const size_t body_bytes : {1U, 1000U}) {

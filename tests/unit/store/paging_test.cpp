@@ -34,6 +34,19 @@ TEST(DiscardedSubjects, AreFreedInPiecesWhileTheLogGoesOn) {
   EXPECT_EQ(log.LastOfEach({}), std::vector{later});
 }
 
+TEST_P(Paging, TheRemovedEndOfAnOldBlockIsNoLoss) {
+  SimulatedDisk disk(1);
+  std::unique_ptr<MessageLog> log = Open(disk);
+  FillEvenly(*log, 400);
+  for (uint64_t sequence = 30; sequence < 90; ++sequence) {
+    log->Remove(sequence);
+    Settle(*log);
+    LoadReport report;
+    log = GetParam().Open(disk, kPagedBlockBytes, &report);
+    ASSERT_EQ(report.lost_count, 0U) << sequence;
+  }
+}
+
 TEST_P(Paging, AnswersLikeALogWithAllEntries) {
   uint64_t loads = 0;
   for (const uint64_t seed : TestSeeds(Rounds(10U))) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gmock/gmock.h>
@@ -20,6 +21,7 @@ using testing::Not;
 class Repair : public Scenario {
  protected:
   static constexpr uint64_t kCount = 60;
+  static constexpr uint64_t kRemoved = 13;
 
   static std::string BodyOf(uint64_t sequence) {
     return "body-" + std::to_string(sequence) + "-" + std::string(1500, 'x');
@@ -69,6 +71,25 @@ class Repair : public Scenario {
     EXPECT_EQ(Messages(), count);
     EXPECT_THAT(Info(), Not(HasSubstr("lost")));
     EXPECT_THAT(world_.log, Not(HasSubstr("goes on with")));
+  }
+  // The first server has lost the mark of a removal.
+  void FillAndLoseARemoval() {
+    Fill();
+    const std::string request = R"({"no_erase":true,"seq":)" + std::to_string(kRemoved) + "}";
+    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", request).Has("success"));
+    world_.Pass(30'000);
+    for (Server& server : world_.servers) server.Kill(false);
+    size_t at = 0;
+    std::string text;
+    const std::string path = FileWith(world_.servers[0], kRemoved, at);
+    ASSERT_TRUE(world_.servers[0].disk->ReadIfPresent(path, SIZE_MAX, text));
+    world_.servers[0].disk->Truncate(path, text.size() - store::RecordBytes({}, {}, {}));
+  }
+  void RemoveRaftLog(size_t index) {
+    store::SimulatedDisk& disk = *world_.servers[index].disk;
+    for (const std::string& path : disk.Files()) {
+      if (path.starts_with("raft/") && path.ends_with(".log")) disk.Remove(path);
+    }
   }
   // Only the third server has message 60.
   void StartTwoThatLackTheLast() {
@@ -149,22 +170,40 @@ TEST_F(Repair, WhatAllLackIsReportedByEachLeader) {
 }
 
 TEST_F(Repair, ARemovedMessageStaysRemoved) {
-  Fill();
-  ASSERT_TRUE(
-      world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":3,"no_erase":true})").Has("success"));
+  FillAndLoseARemoval();
+  RemoveBlock(1, 25);
+  RemoveBlock(2, 45);
+  for (Server& server : world_.servers) server.Start();
+  EXPECT_TRUE(Get(25) && Get(45));
+  ExpectNoLoss(kCount - 1);
+  EXPECT_FALSE(Get(kRemoved));
+}
+
+TEST_F(Repair, AMessageThatReturnsDoesNotStandInForALostOne) {
+  FillAndLoseARemoval();
+  Spoil(0, 58);
+  Spoil(1, 58);
+  Spoil(2, 59);
+  world_.servers[0].Start();
+  world_.servers[1].Start();
+  world_.Pass(120'000);
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_TRUE(Get(58) && Get(59));
+  ExpectNoLoss(kCount - 1);
+  EXPECT_FALSE(Get(kRemoved));
+}
+
+TEST_F(Repair, TheIdsOfRemovedMessagesStay) {
+  Fill(R"("num_replicas":3,"duplicate_window":3600000000000)");
+  const auto put = [&] { return world_.Ask("s.a", "job", "NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n"); };
+  ASSERT_TRUE(put().Has("\"seq\":61"));
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":61})").Has("success"));
   world_.Pass(30'000);
   StopAll();
-  size_t at = 0;
-  std::string text;
-  const std::string path = FileWith(world_.servers[0], 3, at);
-  ASSERT_TRUE(world_.servers[0].disk->ReadIfPresent(path, SIZE_MAX, text));
-  world_.servers[0].disk->Truncate(path, text.size() - store::RecordBytes({}, {}, {}));
-  Spoil(1, 15);
-  Spoil(2, 25);
-  for (Server& server : world_.servers) server.Start();
-  EXPECT_TRUE(Get(15) && Get(25));
-  ExpectNoLoss(kCount - 1);
-  EXPECT_FALSE(Get(3));
+  for (size_t index = 0; index < 3; ++index) RemoveBlock(index, 5 + 20 * index);
+  ASSERT_TRUE(world_.StartAll());
+  ExpectNoLoss();
+  EXPECT_TRUE(put().Has("duplicate"));
 }
 
 TEST_F(Repair, AReplicaThatHasLostItsLogStillGivesItsMessages) {
@@ -172,10 +211,7 @@ TEST_F(Repair, AReplicaThatHasLostItsLogStillGivesItsMessages) {
   StopAll();
   RemoveBlock(0, 25);
   RemoveBlock(1, 25);
-  store::SimulatedDisk& disk = *world_.servers[2].disk;
-  for (const std::string& path : disk.Files()) {
-    if (path.starts_with("raft/") && path.ends_with(".log")) disk.Remove(path);
-  }
+  RemoveRaftLog(2);
   for (Server& server : world_.servers) server.Start();
   EXPECT_TRUE(Get(25));
   ExpectNoLoss();
@@ -214,25 +250,36 @@ TEST_F(Repair, TheOnlyReplicaNamesWhatItHasLost) {
   EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[58])"));
 }
 
-note::Piece PieceOf(note::Piece::Standing standing, const std::vector<uint64_t>& sequences) {
+note::Piece PieceOf(const std::vector<uint64_t>& sequences, std::vector<uint64_t> suspected = {}) {
   EntryWriter messages;
   for (const uint64_t sequence : sequences) messages.Add(op::Append{{sequence, 1, "s", "", "x"}});
-  return {.last = UINT64_MAX, .standing = standing, .messages = messages.Take()};
+  return {.last = UINT64_MAX,
+          .is_current = true,
+          .suspected = std::move(suspected),
+          .messages = messages.Take()};
 }
 
 TEST(PieceMerge, AReplicaThatIsBehindAddsOnlyWhatIsMissed) {
-  using Standing = note::Piece::Standing;
-  std::vector pieces = {PieceOf(Standing::kCurrent, {1}), PieceOf(Standing::kBehind, {2, 3, 4})};
+  std::vector pieces = {PieceOf({1}, {4, 8}), PieceOf({2, 3, 4})};
   pieces[0].unreadable = {2, 5};
-  std::optional<MergedPiece> merged = MergePieces(pieces, {.last_sequence = 9});
-  EXPECT_EQ(merged->messages, PieceOf({}, {1, 2}).messages);
+  pieces[1].is_current = false;
+  std::optional<MergedPiece> merged = MergePieces(pieces, {.sequences = {1, 9}});
+  EXPECT_EQ(merged->messages, PieceOf({1, 2}).messages);
   EXPECT_EQ(merged->unreadable, std::vector<uint64_t>{5});
   EXPECT_TRUE(merged->has_declined);
-  const std::vector<SequenceRange> doubtful = {{4, 8}};
-  merged = MergePieces(pieces, {.last_sequence = 9, .doubtful = doubtful});
-  EXPECT_EQ(merged->messages, PieceOf({}, {1, 2, 4}).messages);
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .trusts_replicas_behind = true});
+  EXPECT_EQ(merged->messages, PieceOf({1, 2, 4}).messages);
   pieces[1].messages = "\xFF";
-  EXPECT_FALSE(MergePieces(pieces, {.last_sequence = 9}));
+  EXPECT_FALSE(MergePieces(pieces, {.sequences = {1, 9}}));
+}
+
+TEST(PieceMerge, AGapWhereAReplicaHasNoDamageIsARemoval) {
+  const std::vector pieces = {PieceOf({1, 2, 3}, {4, 7}), PieceOf({1, 4, 5}, {3, 3, 6, 20})};
+  std::optional<MergedPiece> merged = MergePieces(pieces, {.sequences = {1, 9}});
+  EXPECT_EQ(merged->messages, PieceOf({1, 3, 4, 5}).messages);
+  EXPECT_EQ(merged->open, (std::vector<SequenceRange>{{6, 7}}));
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .distrusts_gaps = true});
+  EXPECT_EQ(merged->messages, PieceOf({1, 2, 3, 4, 5}).messages);
 }
 
 }  // namespace
