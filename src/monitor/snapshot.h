@@ -311,6 +311,7 @@ struct ServerSnapshot {
   unsigned cores = 0;
   unsigned shards = 0;
   int websocket_port = 0;
+  std::span<const std::string> websocket_urls = {};  // of the cluster
   int leaf_port = 0;
   int mqtt_port = 0;
   double leaf_auth_timeout_seconds = 0;

@@ -43,6 +43,7 @@ void WriteIdentity(const ServerSnapshot& server, Writer& json) {
   json.OptionalMember("tls_required", info.tls_required);
   json.OptionalMember("tls_verify", info.tls_verify);
   json.OptionalList("connect_urls", info.connect_urls);
+  json.OptionalList("ws_connect_urls", server.websocket_urls);
 }
 
 void WriteNotAfter(int64_t ns, Writer& json) {

@@ -141,6 +141,7 @@ void LogRecovery::CheckInventory(uint64_t below) {
     if (row->first > state().last_sequence) ReachBlock(row->first);
     const uint64_t count = last - std::min(last, state().last_sequence);
     found_.report.AddLost(state().last_sequence + 1, count);
+    found_.report.has_lost_inside = true;
     doubtful_ -= std::min(doubtful_, count);
     index_.SkipTo(last, state().last_time_ns);
   }
@@ -335,6 +336,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
     const uint64_t hidden = block.packed ? kPackedMessagesPerByte * damaged_bytes
                                          : damaged_bytes / RecordBytes({}, {}, {});
     found_.report.AddLost(state().last_sequence + 1, std::min(gap, 1 + hidden));
+    found_.report.has_lost_inside |= gap > 0;
   }
   const size_t bytes = RecordBytes(message);
   index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message);

@@ -22,6 +22,7 @@ struct LoadReport {
   std::vector<uint64_t> lost;  // sequences that were there, or may have been; kLostMax at most
   uint64_t lost_count = 0;     // without that bound
   std::vector<SequenceRange> lost_ranges;     // the same sequences, in kLostMax ranges at most
+  bool has_lost_inside = false;               // before a later message or a row of the inventory
   std::vector<SequenceRange> broken_batches;  // atomic ones that were dropped
 
   static constexpr size_t kLostMax = 10000;

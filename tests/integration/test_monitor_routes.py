@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from harness import wait_for
+from harness import free_port, wait_for
 from hostile_stage import sized
 from monitored import Pair, connect
 
@@ -103,3 +103,13 @@ def test_much_interest(pair):
         stopping.set()
         thread.join()
     subscriber.close()
+
+
+def test_websocket_addresses_of_the_cluster(server):
+    route_port, ports = free_port(), [free_port(), free_port()]
+    a, _ = (server(config=f"""http: "127.0.0.1:-1"\nwebsocket {{ listen: "127.0.0.1:{port}", no_tls: true }}
+                              cluster {{ name: C, listen: "127.0.0.1:{own}"
+                                         routes: ["nats://127.0.0.1:{route_port}"] }}""")
+            for port, own in zip(ports, [route_port, -1], strict=True))
+    wanted = [f"127.0.0.1:{port}" for port in ports]
+    wait_for(lambda: a.json("/varz").get("ws_connect_urls") == wanted, lambda: a.json("/varz"))

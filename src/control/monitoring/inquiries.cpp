@@ -513,6 +513,7 @@ monitor::ServerSnapshot Inquiries::Look() {
       .cores = static_cast<unsigned>(shared_.cpus != 0 ? shared_.cpus : base::AllowedCpus().size()),
       .shards = shared_.placement.open_shards(),
       .websocket_port = settings_->listeners.ports[session::ListenerId::kWebsocket],
+      .websocket_urls = settings_->listeners.websocket_urls,
       .leaf_port = settings_->listeners.ports[session::ListenerId::kLeaves],
       .mqtt_port = settings_->listeners.ports[session::ListenerId::kMqtt],
       .leaf_auth_timeout_seconds = LeafAuthSeconds(*settings_),

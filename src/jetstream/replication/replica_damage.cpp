@@ -26,7 +26,12 @@ void ReplicaDamage::CheckTotals() {
   if (applied == 0 || applied < trusted_from_ || replica_.is_malformed() ||
       replica_.group().needs_copy())
     return;
-  if (!replica_.store().has_expected_totals()) Note("differs from what its group has committed");
+  if (!replica_.store().has_expected_totals()) {
+    Note("differs from what its group has committed");
+  } else if (replica_.store().has_lost_synced() && replica_.has_other_voters()) {
+    // The damage may also have taken the marks of as many removals.
+    Note("has a damaged file");
+  }
 }
 
 void ReplicaDamage::Note(const std::string& what) {

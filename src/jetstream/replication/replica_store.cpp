@@ -111,6 +111,7 @@ bool ReplicaStore::Load() {
   store::LoadReport report = log_->Load(context_.engine.LoadScratchBytes());
   if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
     report.AddLost(last + 1, written_.last_sequence - last);
+  has_lost_synced_ = report.has_lost_inside && !report.unreadable;
   lost_at_load_ = std::move(report.lost_ranges);
   is_loaded_ = !report.unreadable && LoadIds();
   return is_loaded_ && ApplyUnwritten();

@@ -205,7 +205,7 @@ TEST(IoErrors, AFullDiskAfterACrashTakesOnlyTheStreamsOfTheJournalOffline) {
   store.world.Ask("Q", std::string(100, 'x'));
   store.world.Kill();
   store.disk.Crash([] { return false; });
-  store.disk.set_capacity(store.disk.bytes());
+  store.disk.set_capacity(store.disk.bytes() / 2);  // what the start frees makes no room
   store.world.Start();
   store.world.Work();
   EXPECT_PRED2(Includes, store.Api("STREAM.INFO.Q"), "stream is offline");

@@ -254,7 +254,11 @@ TEST_P(EncodedCrash, ALogTakesAtMostAFewTimesItsMessages) {
     if (i > 20 && i % 20 != 3) log->Remove(i - 20);  // one key keeps all its values
     ASSERT_TRUE(log->Commit(true));
   }
-  EXPECT_LT(disk.bytes(), 4 * log->state().bytes + 16 * kBlockBytes);
+  // Its size follows the number of blocks, and these are tiny.
+  std::string inventory;
+  ASSERT_TRUE(disk.ReadIfPresent("d/" + std::string(BlockInventory::kName), SIZE_MAX, inventory));
+  EXPECT_LT(inventory.size(), (2 * disk.Files().size() + 40) * RecordBytes({}, {}, {}));
+  EXPECT_LT(disk.bytes() - inventory.size(), 4 * log->state().bytes + 16 * kBlockBytes);
 }
 
 // The text is a number, and each change is the next one.
