@@ -284,8 +284,11 @@ void OwnerCheck::OnSaved(bool is_durable) {
 
 std::string OwnerCheck::Reason() const {
   if (!other_name_.empty()) return "it belongs to server " + base::GoQuote(other_name_);
-  if (awaits_operator() && !record_.outdated)
-    return "it was moved or copied, and no operator has confirmed it";
+  if (awaits_operator() && !record_.outdated) {
+    return record_.history.empty() && !is_member_
+               ? "it has streams from outside a cluster, and no operator has confirmed it"
+               : "it was moved or copied, and no operator has confirmed it";
+  }
   if (phase() == StorePhase::kRefused) {
     return "another server is running on a copy of it, or has gone on from one";
   }
@@ -302,7 +305,10 @@ std::string OwnerCheck::Reason() const {
 std::string OwnerCheck::Explain() const {
   const std::string text = "This store is not served, because " + Reason() + ". ";
   if (missing_stores_ > 0 || is_alone_) {
-    return text + "Start all servers. If one is gone for good, run '" + confirm_command_ +
+    return text +
+           "Start all servers or, if they run, add one of them to cluster.routes and reload. If "
+           "one is gone for good, run '" +
+           confirm_command_ +
            " --without-missing' and restart this server: acknowledged messages may then be lost";
   }
   if (phase() != StorePhase::kRefused && !moved_) {
@@ -310,7 +316,7 @@ std::string OwnerCheck::Explain() const {
            "Stop that server, or start this one with a name of its own and an empty store_dir, "
            "which gives up what only this copy has";
   }
-  return text +
+  return text + (other_name_.empty() ? "" : "If this is that server, set its server_name back. ") +
          "If the other servers have its streams, start this one with an empty store_dir, and with "
          "a name of its own if the copy stays. If all stores come from backups, or no server will "
          "ever use another copy of this one, run '" +

@@ -366,4 +366,12 @@ bool Account::IsFull(const StreamConfig& config, int64_t bytes) const {
   return used / std::max<int64_t>(config.replicas, 1) + bytes > limit;
 }
 
+bool LacksJetStream(const EngineContext& engine, const std::string& account) {
+  const auto is_known = [](const Account* one) { return one != nullptr && one->is_known(); };
+  // An engine that does not serve its store yet has no accounts at all.
+  if (!is_known(engine.find_account(subject::kGlobalAccountName))) return false;
+  const Account* const found = engine.find_account(account);
+  return is_known(found) ? !found->enabled() : !engine.settings.has_operators;
+}
+
 }  // namespace martlet::jetstream

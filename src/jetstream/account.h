@@ -168,4 +168,7 @@ std::string TierName(int64_t replicas);
 /// The advisory that a stream was created, updated or deleted.
 void TellAction(const Stream& stream, std::string_view event, std::string_view action);
 
+/// Whether this server's settings give the account no JetStream. False while that is not known.
+bool LacksJetStream(const EngineContext& engine, const std::string& account);
+
 }  // namespace martlet::jetstream

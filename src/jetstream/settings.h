@@ -38,7 +38,8 @@ struct Settings {
   int64_t max_pending_bytes = int64_t{64} << 20;
   bool has_uplinks = false;  // to a hub
   bool has_routes = false;
-  uint32_t ack_mark = 0;  // see subject/ack_mark.h
+  bool has_operators = false;  // so an unknown account may still be looked up
+  uint32_t ack_mark = 0;       // see subject/ack_mark.h
   size_t block_bytes = store::BlockFiles::kBlockBytes;
   size_t journal_file_bytes = store::Journal::kFileBytes;
   size_t cache_bytes = size_t{64} << 20;  // for the messages of all streams in files

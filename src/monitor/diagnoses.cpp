@@ -147,6 +147,13 @@ void DiagnoseStreamHost(const ClusterSnapshot& cluster, const Options& options, 
                    "holds all streams.",
                    "Give each server a server_name of its own, and restart them one at a time."});
   }
+  if (cluster.streams_replicated && options.cluster.routes.empty() &&
+      !options.jetstream.confirm_stores) {
+    out.push_back({"no_routes", Severity::kWarning,
+                   "This server has no routes. If it starts without its store, it will take itself "
+                   "for a new cluster, and acknowledge messages that the others never get.",
+                   "List its own address or those of the others in cluster.routes, and reload."});
+  }
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 preflight_needs = [jetstream_dep, config_dep]
 preflight_lib = static_library('preflight',
+  'change_checks.cpp',
   'path_checks.cpp',
   'port_checks.cpp',
   'route_credentials.cpp',

@@ -16,6 +16,7 @@
 #include "cluster/store_record.h"
 #include "ops/log_options.h"
 #include "store/checkpoint.h"
+#include "store/default_directory.h"
 #include "store/file_disk.h"
 #include "store/store_key.h"
 
@@ -108,9 +109,7 @@ absl::Status CheckStoreContents(store::Disk& disk, const Options& options) {
 }  // namespace
 
 std::string StoreDirectory(const Options& options) {
-  std::error_code error;
-  const std::string& given = options.jetstream.store_dir;
-  return given.empty() ? (fs::temp_directory_path(error) / "nats").string() : given;
+  return store::OrDefaultDirectory(options.jetstream.store_dir);
 }
 
 bool HaveOneStore(const Options& one, const Options& other) {

@@ -9,7 +9,7 @@
 #include "config/config.h"
 #include "config/system_environment.h"
 #include "config/validate.h"
-#include "preflight/path_checks.h"
+#include "preflight/change_checks.h"
 
 namespace martlet::control {
 namespace {
@@ -62,13 +62,7 @@ RestartCheck::Reasons FindRestartReasons(const ops::Invocation& invocation,
     reasons.push_back(RestartReason("start", "The server would not start again: " + error + ".",
                                     "Correct that, or the configuration."));
   }
-  if (running.options.jetstream.enabled && !preflight::HaveOneStore(running.options, *next)) {
-    reasons.push_back(RestartReason(
-        "other_store",
-        "The server would return without its streams: its file has another store_dir now, or no "
-        "JetStream.",
-        "Set it back, unless you move the store while the server is stopped."));
-  }
+  preflight::CheckChanges(running.options, *next, reasons);
   return reasons;
 }
 

@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
+#include "jetstream/overview/closed_accounts.h"
 #include "jetstream/overview/offload_overview.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
@@ -224,8 +225,10 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
 
 // In a cluster a name stands for all replicas, and need not stand for these files at all.
 std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
-  if (stream.is_replica)
-    return "A replica catches up by itself once a majority of the stream's servers is there.";
+  if (stream.is_replica) {
+    return "A replica catches up by itself once a majority of the stream's servers is there, and "
+           "its account has JetStream.";
+  }
   if (stream.id.empty()) return "Make store_dir/martlet/streams readable; the server retries.";
   const std::string set_aside =
       "stop this server and move martlet/streams/" + stream.id +
@@ -344,6 +347,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   DiagnoseOwn(report, asker.engine.cluster != nullptr, report.diagnoses);
+  DiagnoseClosedAccounts(asker.engine, report.diagnoses);
   DiagnoseSyncs(asker.engine, report.diagnoses);
   DiagnoseOffload(asker.engine, report.diagnoses);
   if (!asker.settings.gateway_name.empty()) {

@@ -205,8 +205,10 @@ std::string MissingVoters(Cluster& cluster, const std::vector<MemberId>& voters)
 
 std::string CureForMissing(const std::string& names, const std::string& request) {
   if (names.empty()) return {};
-  return "; start " + names + ", or only if they are gone for good, send " + request +
-         ", which gives up what only they had";
+  return "; start " + names +
+         " or, if they run, add one of them to cluster.routes and reload. Only if they are gone "
+         "for good, send " +
+         request + ", which gives up what only they had";
 }
 
 // Empty: the replica's error says what is wrong, or passes by itself.
@@ -229,6 +231,17 @@ bool AwaitsUnavailableStream(Cluster& cluster, const Assignment& stream, const P
   const Replica* const replica = cluster.replicas().Find(stream.key);
   return (replica == nullptr || replica->group().applied().index == 0) &&
          stream.Survivors() == stream.voters && !MissingVoters(cluster, stream.voters).empty();
+}
+
+// An operator who turns JetStream off for an account does so on all servers, and keeps the account.
+bool LacksAccountByMistake(Cluster& cluster, const Assignment& stream) {
+  if (!LacksJetStream(cluster.engine(), stream.key.account)) return false;
+  const Account* const account = cluster.engine().find_account(stream.key.account);
+  return account == nullptr || !account->is_known() ||
+         std::ranges::any_of(stream.peers, [&](const Peer& peer) {
+           return peer.server() != cluster.self() &&
+                  cluster.servers().CanLead(peer.server(), stream.group);
+         });
 }
 
 }  // namespace
@@ -496,7 +509,8 @@ std::vector<OfflineStream> UnhealthyReplicas(Cluster& cluster, const ReportReque
       continue;
     }
     const Account* const account = cluster.engine().find_account(key.account);
-    if (account == nullptr || !account->enabled()) continue;
+    if ((account == nullptr || !account->enabled()) && !LacksAccountByMistake(cluster, *assignment))
+      continue;
     if (request.stream.empty() && cluster.new_replicas().Has(key)) continue;
     std::string error = ReplicaError(cluster, *assignment, *peer);
     if (error.empty() || AwaitsUnavailableStream(cluster, *assignment, *peer)) continue;

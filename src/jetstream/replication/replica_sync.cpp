@@ -42,6 +42,10 @@ class ReplicaSync {
 
   Synced Run() {
     if (!strand_.replica) ResumeReplica(cluster_, strand_);
+    if (strand_.replica && LacksJetStream(strand_.engine, key_.account)) {
+      cluster_.syncs().ReportOnce(key_, "JetStream cannot serve '" + key_.Label() +
+                                            "': its account is missing here or has no JetStream");
+    }
     if (!cluster_.shared_meta().view().has_state) return strand_.replica ? Synced::kLater : Later();
     if (strand_.replica) {
       const Synced synced = FollowWith(*strand_.replica);

@@ -112,6 +112,13 @@ void StreamLoader::AddClosed(const std::string& account, Closed stream) {
   closed_[account].push_back(std::move(stream));
 }
 
+std::vector<std::string> StreamLoader::ClosedAccounts() const {
+  std::vector<std::string> accounts;
+  accounts.reserve(closed_.size());
+  for (const auto& [account, streams] : closed_) accounts.push_back(account);
+  return accounts;
+}
+
 void StreamLoader::Withdraw() {
   for (const auto& [account, streams] : std::exchange(closed_, {})) {
     for (const Closed& stream : streams)

@@ -38,6 +38,7 @@ class StreamLoader {
   /// The account has JetStream now.
   void LoadClosed(const std::string& account);
   bool has_closed(const std::string& account) const { return closed_.contains(account); }
+  std::vector<std::string> ClosedAccounts() const;
   /// A stream that was loaded is offline until its files can be read again.
   void RetryLater(const OfflineStream& stream) { KeepOffline(stream, {}); }
   /// Forgets the closed streams, which the next engine will find again.

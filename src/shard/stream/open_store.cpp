@@ -13,17 +13,12 @@
 #include "shard/stream/member_files.h"
 #include "shard/stream/store_claim.h"
 #include "store/checkpoint.h"
+#include "store/default_directory.h"
 #include "store/foreign_files.h"
 #include "store/journal.h"
 
 namespace martlet::shard {
 namespace {
-
-std::string OrDefault(const std::string& store_dir) {
-  std::error_code error;
-  return store_dir.empty() ? (std::filesystem::temp_directory_path(error) / "nats").string()
-                           : store_dir;
-}
 
 // What cannot be read is not counted, which errs towards a lower limit.
 uint64_t BytesBelow(const std::filesystem::path& directory) {
@@ -65,7 +60,7 @@ absl::StatusOr<bool> ReplayJournal(store::FileDisk& disk, const std::string& sto
 
 JetStreamOptions Complete(JetStreamOptions options) {
   std::error_code error;
-  options.store_dir = OrDefault(options.store_dir);
+  options.store_dir = store::OrDefaultDirectory(options.store_dir);
   if (options.max_memory_bytes < 0) {
     options.max_memory_bytes = static_cast<int64_t>(base::MemoryLimit() / 4 * 3);
   }
@@ -130,7 +125,7 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
                                                            const JetStreamOptions& options,
                                                            bool is_clustered, bool is_upgrade,
                                                            const std::string& server_name) {
-  const std::string root = OrDefault(options.store_dir) + "/martlet";
+  const std::string root = store::OrDefaultDirectory(options.store_dir) + "/martlet";
   const auto failed = [&] {
     return absl::UnavailableError("cannot read " + root + ": " + disk.error());
   };
@@ -154,10 +149,18 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
     }
   }
   if (!is_clustered) return found;
+  bool has_streams = false;
+  if (options.confirm_stores && found.store.cluster == 0 && !is_upgrade) {
+    jetstream::StreamFiles::RemoveRemains(disk);
+    const auto ids = jetstream::StreamFiles::ListIds(disk);
+    if (!ids) return failed();
+    has_streams = !ids->empty();
+  }
   auto ownership = ClaimStore(disk, root, found.store,
                               {.server_name = server_name,
                                .is_upgrade = is_upgrade,
                                .confirms_stores = options.confirm_stores,
+                               .has_streams = has_streams,
                                .now_seconds = base::UnixNanoseconds() / 1'000'000'000});
   if (!ownership.ok()) return ownership.status();
   found.ownership = *std::move(ownership);

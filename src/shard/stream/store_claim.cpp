@@ -1,6 +1,7 @@
 #include "shard/stream/store_claim.h"
 
 #include <algorithm>
+#include <fcntl.h>
 #include <fstream>
 #include <optional>
 #include <sys/stat.h>
@@ -24,6 +25,19 @@ std::string LocationOf(const std::string& root) {
   ::stat(root.c_str(), &directory);
   std::ifstream("/etc/machine-id") >> machine;
   return std::string(host.nodename) + ' ' + machine + ' ' + std::to_string(directory.st_ino);
+}
+
+// A directory that is deleted and restored often gets its inode again. So this file has its own
+// time of creation, which no copy of it has.
+constexpr const char* kCreatedFile = "created";
+
+// Empty: the file system does not tell.
+std::string CreationOf(const std::string& path) {
+  struct statx status = {};
+  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &status) != 0 ||
+      (status.stx_mask & STATX_BTIME) == 0)
+    return {};
+  return std::to_string(status.stx_btime.tv_sec) + ' ' + std::to_string(status.stx_btime.tv_nsec);
 }
 
 bool WriteNextOwner(store::Disk& disk, const cluster::StoreOwner& owner) {
@@ -80,6 +94,7 @@ class StoreClaim {
     was_served_ = claimant_.is_upgrade && disk_.IsMissing(kNextOwnerFile);
     if (!disk_.ReadIfPresent(kOwnerFile, kOwnerBytesMax, last_owner_) && !was_served_)
       return Failed("read ");
+    if (!claimant_.is_upgrade && !CompareCreation()) return Failed("read ");
     absl::StatusOr<cluster::IncarnationRecord> incarnations = ReadIncarnations(disk_, root_);
     const bool is_damaged = absl::IsDataLoss(incarnations.status());
     if (!incarnations.ok() && !(is_damaged && found_.is_confirmed)) return incarnations.status();
@@ -87,6 +102,7 @@ class StoreClaim {
     const bool is_done = found_.is_confirmed ? ApplyConfirmation(is_damaged)
                                              : FollowRemovedOwner() && CompareOwner();
     if (!is_done || !RemoveConfirmations()) return Failed("write to ");
+    if (!claimant_.is_upgrade && found_.may_load()) RecordCreation();
     return std::move(found_);
   }
 
@@ -121,10 +137,35 @@ class StoreClaim {
             disk_.SyncDirectory("."));
   }
 
+  bool CompareCreation() {
+    constexpr size_t kBytesMax = 64;
+    if (!claimant_.confirms_stores) return true;
+    if (!disk_.ReadIfPresent(kCreatedFile, kBytesMax, created_)) return false;
+    is_restored_ = !created_.empty() && created_ != CreationOf(root_ + "/" + kCreatedFile);
+    return true;
+  }
+
+  // A full disk must not prevent the start. The next one tries again.
+  void RecordCreation() {
+    if (!created_.empty() && !is_restored_) return;
+    disk_.Remove(kCreatedFile);
+    if (!claimant_.confirms_stores) return;
+    const std::string draft = std::string(kCreatedFile) + ".new";
+    disk_.Remove(draft);
+    const std::unique_ptr<store::File> file = disk_.Open(draft, store::Disk::Mode::kNew);
+    if (file != nullptr && file->Write(0, CreationOf(root_ + "/" + draft)) && file->Sync() &&
+        disk_.Rename(draft, kCreatedFile))
+      disk_.SyncDirectory(".");
+  }
+
   bool HasMoved() const {
-    if (was_served_ || cluster::StoreOwner::Decode(last_owner_) == own_) return false;
-    if (!claimant_.confirms_stores) return record_.cluster != 0 && !last_owner_.empty();
-    return record_.cluster != 0 || !found_.record.history.empty();
+    if (was_served_) return false;
+    const bool is_in_place = cluster::StoreOwner::Decode(last_owner_) == own_ && !is_restored_;
+    if (!claimant_.confirms_stores)
+      return !is_in_place && record_.cluster != 0 && !last_owner_.empty();
+    if (record_.cluster != 0 || !found_.record.history.empty()) return !is_in_place;
+    // It ran on a single server, so its streams may have the names of those of the cluster.
+    return claimant_.has_streams;
   }
 
   bool ApplyConfirmation(bool is_damaged) {
@@ -186,6 +227,8 @@ class StoreClaim {
   cluster::Ownership found_;
   std::vector<std::string> confirmations_;
   std::string last_owner_;
+  std::string created_;  // what that file says
+  bool is_restored_ = false;
   bool was_served_ = false;
 };
 

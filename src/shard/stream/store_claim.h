@@ -17,7 +17,8 @@ struct Claimant {
   std::string server_name = {};
   bool is_upgrade = false;
   bool confirms_stores = false;
-  int64_t now_seconds = 0;  // since 1970
+  bool has_streams = false;  // counts only with `confirms_stores`
+  int64_t now_seconds = 0;   // since 1970
 };
 
 /// Reads the incarnations, and compares the file `owner` with this server. That file then names

@@ -59,6 +59,7 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
       .max_pending_bytes = server.options.max_pending_bytes,
       .has_uplinks = !server.options.leafnodes.remotes.empty(),
       .has_routes = !server.options.cluster.routes.empty(),
+      .has_operators = !server.options.access.operators.empty(),
       .ack_mark = subject::AckMarkOfCluster(server.options.gateway.name)};
   if (!settings.system_account_name.empty()) {
     settings.system_account = context.accounts.NumberOf(settings.system_account_name);

@@ -146,6 +146,45 @@ def test_a_moved_store_waits_for_an_operator(new_cluster, martlet):
     check_all(cluster, sent)
 
 
+def test_a_backup_that_is_restored_in_place_waits_for_an_operator(new_cluster, martlet):
+    cluster, sent = with_own_stream(new_cluster)
+    first = cluster.members[0]
+    first.kill()
+    if not (first.store / "martlet/created").read_text():
+        pytest.skip("this file system does not record when a file was created")
+    shutil.copytree(first.store / "martlet", first.dir + "/backup")
+    for path in (first.store / "martlet").iterdir():  # the directory keeps its inode
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    shutil.copytree(first.dir + "/backup", first.store / "martlet", dirs_exist_ok=True)
+    for _ in range(2):
+        first.kill()
+        first.start()
+        first.wait_for_log("it was moved or copied, and no operator has confirmed it")
+    check_unacknowledged(cluster, first, "ONE.a")
+    first.follow_advice(martlet)
+    cluster.wait_until_healthy()
+    cluster.restart_all()
+    check_all(cluster, sent)
+
+
+def test_the_store_of_a_single_server_waits_for_an_operator(new_cluster, martlet):
+    cluster = new_cluster(jetstream=STRICT)
+    first = cluster.members[0]
+    first.wipe()
+    first.configure('listen: 127.0.0.1:-1\njetstream { store_dir: "{dir}/store" }\n' + accounts())
+    first.start()
+    cluster.client(first).add_stream("OWN", 1)
+    sent = cluster.client(first).fill("OWN", 3)
+    first.end()
+    first.configure(first.base + accounts())
+    first.start()
+    first.wait_for_log("it has streams from outside a cluster, and no operator has confirmed it")
+    check_unacknowledged(cluster, first, "OWN.a")
+    first.follow_advice(martlet)
+    cluster.wait_until_healthy()
+    check_all(cluster, {"OWN": sent})
+
+
 def test_a_store_does_not_serve_alone_unless_it_is_told_to(new_cluster, martlet):
     cluster, sent = with_own_stream(new_cluster)
     first = cluster.members[0]
