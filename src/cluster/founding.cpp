@@ -161,11 +161,13 @@ bool MayHaveSingleHolder(const Founding::Own& own, Neighbours servers, const Cen
          (census.is_majority_up() && !may_be_replicated);
 }
 
-// Servers that meet would begin to serve at the same moment. Neither part of this order changes
-// while a process runs, so of two that have each other's notice, at most one is first.
+// Servers that meet would begin to serve at the same moment. This order does not change before one
+// has streams, so of two that have each other's notice, at most one is first. An empty store goes
+// last, because it may have to wait where the others need not.
 bool IsFirstToHold(Neighbours servers) {
   const auto order = [](const Neighbour& server) {
-    return std::tuple(!server.notice->skips_missing, server.id);
+    return std::tuple(!server.notice->skips_missing, server.notice->copies.history.empty(),
+                      server.id);
   };
   return FirstOf(servers, [&](const Neighbour& server) {
            return server.notice != nullptr && server.notice->awaits.empty() &&

@@ -103,17 +103,23 @@ bool RevokeAll(Disk& disk, const std::string& directory, const JournalEnd& end,
   return file != nullptr && file->WriteDurably(end.offset, first + second);
 }
 
-std::set<std::string_view> PathsIn(const std::vector<FoundBatch>& batches) {
+// Those whose rows a pass revokes, unless they refuse their changes. A revocation counts only if
+// this process has seen it succeed: after a failed sync it may be only in the page cache.
+std::set<std::string_view> PathsToRevoke(const std::vector<FoundBatch>& batches,
+                                         const RedoPlan& plan, const ReplayReport* earlier) {
   std::set<std::string_view> paths;
   for (const FoundBatch& batch : batches) {
-    for (const JournalEntry& entry : batch.entries) paths.insert(entry.path);
+    for (const JournalEntry& entry : batch.entries) {
+      if (earlier == nullptr || plan.contains(entry.path) ||
+          earlier->unapplied.contains(std::string(entry.path)))
+        paths.insert(entry.path);
+    }
   }
   return paths;
 }
 
 // Returns whether all files have their changes. If not, the journal has only those that the report
-// lists. `done` begins with all its paths: after a failed sync, an earlier revocation may be only
-// in the page cache.
+// lists.
 bool RedoEach(Disk& disk, const std::string& directory, const RedoPlan& plan, const JournalEnd& end,
               std::set<std::string_view> done, ReplayReport& report) {
   const size_t all = done.size();
@@ -136,7 +142,7 @@ enum class Redone : uint8_t { kAll, kSome, kFailed };
 
 // A journal that is in use has a `below`, and is replayed whole or not at all.
 Redone RedoAll(Disk& disk, const std::string& directory, JournalState state,
-               std::optional<uint64_t> below, ReplayReport& report) {
+               std::optional<uint64_t> below, const ReplayReport* earlier, ReplayReport& report) {
   std::array<std::string, 2> texts;
   std::vector<FoundBatch> batches;
   JournalEnd end;
@@ -158,8 +164,9 @@ Redone RedoAll(Disk& disk, const std::string& directory, JournalState state,
   if (!batches.empty() && IsIntact(batches.back())) ++end.number;
   const RedoPlan plan = PlanRedo(batches, report);
   if (!below)
-    return RedoEach(disk, directory, plan, end, PathsIn(batches), report) ? Redone::kAll
-                                                                          : Redone::kSome;
+    return RedoEach(disk, directory, plan, end, PathsToRevoke(batches, plan, earlier), report)
+               ? Redone::kAll
+               : Redone::kSome;
   for (const auto& [path, changes] : plan) {
     if (!RedoFile(disk, std::string(path), changes)) return Redone::kFailed;
   }
@@ -179,7 +186,7 @@ bool RemoveJournal(Disk& disk, const std::string& directory, Checkpoint& state) 
 
 // Replays the batches below a number, or all.
 Redone RecoverOne(Disk& disk, const std::string& directory, std::optional<uint64_t> below,
-                  ReplayReport& report) {
+                  const ReplayReport* earlier, ReplayReport& report) {
   if (disk.IsMissing(JournalPath(directory, 0)) && disk.IsMissing(JournalPath(directory, 1))) {
     return Redone::kAll;
   }
@@ -189,7 +196,7 @@ Redone RecoverOne(Disk& disk, const std::string& directory, std::optional<uint64
   if (checkpoint.refused()) return Redone::kFailed;
   if (JournalState state; text.size() == sizeof state) {
     std::memcpy(&state, text.data(), sizeof state);
-    const Redone redone = RedoAll(disk, directory, state, below, report);
+    const Redone redone = RedoAll(disk, directory, state, below, earlier, report);
     if (redone != Redone::kAll) return redone;
   }
   return RemoveJournal(disk, directory, checkpoint) ? Redone::kAll : Redone::kFailed;
@@ -199,6 +206,17 @@ std::string DirectoryOf(unsigned shard) {
   std::string directory = kJournalDirectory;
   if (shard > 0) directory.append("/").append(kShardPrefix).append(std::to_string(shard));
   return directory;
+}
+
+std::optional<ReplayReport> RecoverEach(Disk& disk, const std::vector<unsigned>& numbers,
+                                        const ReplayReport* earlier) {
+  ReplayReport report;
+  for (const unsigned number : numbers) {
+    const Redone redone = RecoverOne(disk, DirectoryOf(number), std::nullopt, earlier, report);
+    if (redone == Redone::kFailed) return std::nullopt;
+    if (redone == Redone::kSome) report.left.push_back(number);
+  }
+  return report;
 }
 
 }  // namespace
@@ -227,17 +245,11 @@ std::optional<ReplayReport> Journal::Recover(Disk& disk) {
     std::from_chars(name.data() + kShardPrefix.size(), name.data() + name.size(), number);
     if (number != 0) numbers.push_back(number);
   }
-  return RecoverAgain(disk, numbers);
+  return RecoverEach(disk, numbers, nullptr);
 }
 
-std::optional<ReplayReport> Journal::RecoverAgain(Disk& disk, const std::vector<unsigned>& left) {
-  ReplayReport report;
-  for (const unsigned number : left) {
-    const Redone redone = RecoverOne(disk, DirectoryOf(number), std::nullopt, report);
-    if (redone == Redone::kFailed) return std::nullopt;
-    if (redone == Redone::kSome) report.left.push_back(number);
-  }
-  return report;
+std::optional<ReplayReport> Journal::RecoverAgain(Disk& disk, const ReplayReport& earlier) {
+  return RecoverEach(disk, earlier.left, &earlier);
 }
 
 void Journal::Add(std::string_view path, uint64_t offset, std::string_view bytes, bool urgent) {
@@ -385,7 +397,8 @@ bool Journal::Replay() {
   // A batch that failed may be whole in the page cache alone. Without a state, the directory may
   // be that of a journal that was left.
   ReplayReport report;
-  if (state_ && RecoverOne(disk_, directory_, number_, report) != Redone::kAll) return false;
+  if (state_ && RecoverOne(disk_, directory_, number_, nullptr, report) != Redone::kAll)
+    return false;
   Reset();
   return true;
 }

@@ -78,8 +78,8 @@ class Journal {
   /// Replays what earlier journals have left, syncs the files and removes the journals. It may be
   /// interrupted and repeated. Nothing: the disk refused to read or remove a journal.
   static std::optional<ReplayReport> Recover(Disk& disk);
-  /// The same for those that are `left`, while others may be in use.
-  static std::optional<ReplayReport> RecoverAgain(Disk& disk, const std::vector<unsigned>& left);
+  /// The same for those that it has left, while others may be in use.
+  static std::optional<ReplayReport> RecoverAgain(Disk& disk, const ReplayReport& earlier);
   /// Its number is this one plus that of its shard, as of each time that it begins its files. It
   /// must be above those that are left.
   void set_first_number(const std::atomic<unsigned>& first) { first_number_ = &first; }

@@ -62,9 +62,8 @@ class LogRecovery {
   bool LoadSummarized(uint64_t first, std::string& text);
   void LoadEntries(LogBlock& block, const BlockSummary& summary);
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
-  void LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message,
-                   uint64_t damaged_bytes);
-  bool LoadFrame(LogBlock& block, uint64_t offset, std::string_view record, uint64_t damaged_bytes);
+  void LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message);
+  bool LoadFrame(LogBlock& block, uint64_t offset, std::string_view record);
   void CountInBatch(uint64_t sequence);
   void DropBrokenBatches();
 
@@ -290,10 +289,10 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
         batches_.push_back({message.sequence, static_cast<uint64_t>(message.time_ns)});
         break;
       case Mark::kNone:
-        LoadMessage(block, offset + at, message, passed);
+        LoadMessage(block, offset + at, message);
         break;
       case Mark::kFrame:
-        if (LoadFrame(block, offset + at, record, passed)) break;
+        if (LoadFrame(block, offset + at, record)) break;
         whole = at;
         passed += record.size();
         break;
@@ -322,10 +321,8 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   found_.needs_block = block.damaged || block.packed;
 }
 
-// `damaged_bytes` are those of the whole block.
 [[gnu::flatten]] void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset,
-                                               const StoredMessage& message,
-                                               uint64_t damaged_bytes) {
+                                               const StoredMessage& message) {
   CountInBatch(message.sequence);
   if (message.sequence <= state().last_sequence || message.sequence < block.first ||
       message.sequence - block.first >= UINT32_MAX) {
@@ -333,9 +330,8 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   }
   if (std::exchange(doubtful_, 0) > 0) {
     const uint64_t gap = message.sequence - state().last_sequence - 1;
-    const uint64_t hidden = block.packed ? kPackedMessagesPerByte * damaged_bytes
-                                         : damaged_bytes / RecordBytes({}, {}, {});
-    found_.report.AddLost(state().last_sequence + 1, std::min(gap, 1 + hidden));
+    // A compacted block does not say which of them were removed.
+    found_.report.AddLost(state().last_sequence + 1, gap);
     found_.report.has_lost_inside |= gap > 0;
   }
   const size_t bytes = RecordBytes(message);
@@ -343,8 +339,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
 }
 
 // False: it is damage, although its checksum is right.
-bool LogRecovery::LoadFrame(LogBlock& block, uint64_t offset, std::string_view record,
-                            uint64_t damaged_bytes) {
+bool LogRecovery::LoadFrame(LogBlock& block, uint64_t offset, std::string_view record) {
   const Frame::Result result = frame_.Read(record, files_.seed(), files_.cipher());
   found_.report.locked |= result == Frame::Result::kLocked;
   if (result != Frame::Result::kRead) return result == Frame::Result::kLocked;
@@ -353,7 +348,7 @@ bool LogRecovery::LoadFrame(LogBlock& block, uint64_t offset, std::string_view r
   block.saved_bytes -= static_cast<int64_t>(record.size());
   for (const StoredMessage& message : frame_.messages()) {
     block.saved_bytes += static_cast<int64_t>(RecordBytes(message));
-    LoadMessage(block, offset, message, damaged_bytes);
+    LoadMessage(block, offset, message);
   }
   return true;
 }

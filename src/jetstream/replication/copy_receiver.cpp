@@ -17,6 +17,7 @@ void CopyReceiver::OnCopy(note::Copy copy) {
 
 void CopyReceiver::Continue() {
   const bool is_damaged = replica_.store().head().damaged;
+  if (std::exchange(gives_way_, false) && std::exchange(is_large_, false)) End();
   if (install_ || replica_.is_malformed()) return;
   if ((!replica_.group().needs_copy() && !is_damaged) ||
       (copying_ && is_damaged && !copying_->draft)) {

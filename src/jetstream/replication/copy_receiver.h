@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <utility>
 
 #include "jetstream/replication/copy_pace.h"
 #include "jetstream/replication/notes.h"
@@ -39,9 +38,7 @@ class CopyReceiver : private ReplicaPart {
   void End();
   void OnGroupOpened() { install_.reset(); }
   /// That leader gives no copy, perhaps for long, so other streams get the slot for a large one.
-  void OnLeaderDamaged() {
-    if (std::exchange(is_large_, false)) End();
-  }
+  void OnLeaderDamaged() { gives_way_ = true; }
 
  private:
   struct Copying {
@@ -65,7 +62,8 @@ class CopyReceiver : private ReplicaPart {
 
   std::optional<Copying> copying_;
   std::optional<raft::Position> install_;
-  bool is_large_ = false;  // a small copy has not been enough
+  bool is_large_ = false;   // a small copy has not been enough
+  bool gives_way_ = false;  // in its next turn, because one may be under way
   bool has_warned_ = false;
   uint8_t dropped_drafts_ = 0;
   uint64_t asks_not_before_ = 0;

@@ -82,10 +82,10 @@ std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
   EntryWriter messages;
   for (const auto& [sequence, offer] : all.offers()) {
     const bool is_removed = all.IsRemoved(sequence, offer);
-    const bool exists = offer.is_listed ? !is_removed || rules.distrusts_gaps
-                                        : !is_removed && rules.trusts_replicas_behind;
+    const bool may_exist = offer.is_listed || !is_removed;
+    const bool exists = rules.is_lenient ? may_exist : offer.is_listed && !is_removed;
     if (!exists) {
-      merged.has_declined |= offer.is_listed || !is_removed;
+      merged.has_declined |= may_exist;
     } else if (!offer.message) {
       merged.unreadable.push_back(sequence);
     } else if (offer.message->stub_bytes) {

@@ -20,11 +20,10 @@ using store::SequenceRange;
 struct MergeRules {
   SequenceRange sequences;   // from the first of the pieces to the last of the stream
   bool takes_stubs = false;  // their bodies are still in the bucket
-  /// A message in an open range counts although only a replica has it which is behind, and may have
-  /// missed its removal.
-  bool trusts_replicas_behind = false;
-  /// A gap in a replica is no proof of a removal, because one has a loss that it has not noticed.
-  bool distrusts_gaps = false;
+  /// Takes all that a current replica lists, since another one may have damage that it has not
+  /// noticed, and in open ranges also what a replica has that is behind. Removed messages may
+  /// return.
+  bool is_lenient = false;
 };
 
 struct MergedPiece {
@@ -32,7 +31,7 @@ struct MergedPiece {
   std::string messages;              // as in an entry
   std::vector<uint64_t> unreadable;  // they exist, and no piece has them
   std::vector<SequenceRange> open;   // where every current replica may have lost messages
-  bool has_declined = false;         // a message that other rules could have let in
+  bool has_declined = false;         // a message that lenient rules would let in
 };
 
 /// A message exists if a current piece lists it, unless another one lacks it where that has no

@@ -157,29 +157,34 @@ void ReplicaRepair::Finish() {
   const store::LogState& found = pass_->draft->log()->state();
   store::LoadReport lost = pass_->lost;
   const bool lacks_others = found.messages + lost.lost_count < expected.messages;
-  store::LoadReport doubtful = lost;
-  AddGaps(pass_->open, *pass_->draft->log(), doubtful);
+  AddGaps(pass_->open, *pass_->draft->log(), lost);
+  // Equal totals alone are no proof: a message that has returned may stand in for a lost one.
   const bool is_whole =
       found.messages == expected.messages && found.bytes == expected.bytes && lost.lost_count == 0;
-  // Equal totals are no proof: a message that has returned may stand in for a lost one.
-  if (!is_whole || doubtful.lost_count > 0) {
+  if (!is_whole) {
     Servers missing = Required();
     std::erase_if(missing, [&](ServerId server) { return pass_->asked.contains(server); });
     missing.insert(pass_->unreadable.begin(), pass_->unreadable.end());
     if (!missing.empty()) return Await(missing);
   }
-  // Only now is it worth the risk that messages return whose removal a replica has missed.
-  if (lacks_others && pass_->has_declined && !pass_->rules.trusts_replicas_behind) {
-    const MergeRules rules = {
-        .sequences = {},
-        .trusts_replicas_behind = true,
-        .distrusts_gaps = found.messages + doubtful.lost_count < expected.messages};
+  // Only now is it worth the risk that removed messages return.
+  if (lacks_others && pass_->has_declined && !pass_->rules.is_lenient) {
     DropPass();
-    if (Begin()) pass_->rules = rules;
+    if (Begin()) pass_->rules.is_lenient = true;
     return replica_.Poke();
   }
-  if (lacks_others) lost = std::move(doubtful);
   Install(is_whole ? std::nullopt : std::optional(std::move(lost))) ? End() : RetryLater();
+}
+
+// The retry of a message that is given up is no duplicate.
+bool ReplicaRepair::KeepIds(std::vector<uint64_t> lost) {
+  if (replica_.damage.MayBeOfEarlierGroup()) return true;
+  std::ranges::sort(lost);
+  RecentIds kept;
+  replica_.store().recent_ids().ForEach([&](const RecentIds::Id& id) {
+    if (!std::ranges::binary_search(lost, id.sequence)) kept.Add(id.text, id.sequence, id.time_ns);
+  });
+  return pass_->draft->MergeIds(kept);
 }
 
 void ReplicaRepair::Await(const Servers& servers) {
@@ -206,13 +211,13 @@ bool ReplicaRepair::Install(std::optional<store::LoadReport> lost) {
   head.member.set_position(replica_.group().applied());
   head.damaged = false;
   const bool is_whole = !lost;
+  std::vector<uint64_t> given_up = lost ? lost->lost : std::vector<uint64_t>();
   if (lost) replica_.damage.GiveUp(*draft.log(), *std::move(lost), head);
   const uint64_t last = head.totals.last_sequence;
   StreamFiles* const files = draft.files();
   if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) &&
-                               (replica_.damage.MayBeOfEarlierGroup() ||
-                                draft.MergeIds(replica_.store().recent_ids())) &&
-                               draft.Save(true) && (files == nullptr || files->Finish())))
+                               KeepIds(std::move(given_up)) && draft.Save(true) &&
+                               (files == nullptr || files->Finish())))
     return false;
   // If the old files stay, the next start removes them.
   replica_.SwapStore(pass_->draft);

@@ -65,6 +65,7 @@ class ReplicaRepair : private ReplicaPart {
   bool HasAnswers();
   bool Merge();
   void Finish();
+  bool KeepIds(std::vector<uint64_t> lost);
   void Await(const Servers& servers);
   bool Install(std::optional<store::LoadReport> lost);
   void DropPass();

@@ -112,17 +112,18 @@ bool ReplicaStore::Load() {
   if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
     report.AddLost(last + 1, written_.last_sequence - last);
   has_lost_synced_ = report.has_lost_inside && !report.unreadable;
-  lost_at_load_ = std::move(report.lost_ranges);
-  is_loaded_ = !report.unreadable && LoadIds();
+  lost_at_load_ = report.lost_ranges;
+  // A replica saves only committed ids, and its peers may give it the lost messages back.
+  if (head_.member.voters.size() > 1) report.lost_ranges.clear();
+  is_loaded_ = !report.unreadable && LoadIds(report);
   return is_loaded_ && ApplyUnwritten();
 }
 
-bool ReplicaStore::LoadIds() {
+bool ReplicaStore::LoadIds(const store::LoadReport& damage) {
   if (id_files_ != nullptr) return true;
   auto files = std::make_unique<IdFiles>(context_, *files_);
   RecentIds saved;
-  // A replica saves only committed ids, and gets lost messages back from its peers.
-  if (!files->Load(written_.last_sequence, {}, OldIdsNs(),
+  if (!files->Load(written_.last_sequence, damage, OldIdsNs(),
                    recent_ids_.empty() ? &saved : nullptr) ||
       !MergeIds(saved))
     return false;

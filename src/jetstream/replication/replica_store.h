@@ -177,7 +177,7 @@ class ReplicaStore final : private EntryReader {
   size_t WriteBytes() const;
   bool RaiseFormat();
   int64_t OldIdsNs() const { return After(context_.now(), -config_.duplicate_window_ns); }
-  bool LoadIds();
+  bool LoadIds(const store::LoadReport& damage);
   bool SaveIds();
   void RememberId(const store::StoredMessage& message);
   void AppendStubs();

@@ -17,7 +17,7 @@ bool LeftJournals::Find(store::Disk& disk) {
 bool LeftJournals::Replay(store::Disk& disk) {
   // Two replays at once could write a file after one of them has given it to its stream.
   return report().left.empty() || disk.Exclusively([&] {
-    std::optional<store::ReplayReport> found = store::Journal::RecoverAgain(disk, report().left);
+    std::optional<store::ReplayReport> found = store::Journal::RecoverAgain(disk, report());
     if (!found) return false;
     const bool is_done = found->left.empty();
     if (!is_done) disk.SetError(found->unapplied.begin()->second, 0);

@@ -150,8 +150,8 @@ absl::StatusOr<cluster::StreamsAtStart> ReadStreamsAtStart(store::Disk& disk,
   }
   if (!is_clustered) return found;
   bool has_streams = false;
-  if (options.confirm_stores && found.store.cluster == 0 && !is_upgrade) {
-    jetstream::StreamFiles::RemoveRemains(disk);
+  if (options.confirm_stores && found.store.cluster == 0) {
+    if (!is_upgrade) jetstream::StreamFiles::RemoveRemains(disk);
     const auto ids = jetstream::StreamFiles::ListIds(disk);
     if (!ids) return failed();
     has_streams = !ids->empty();

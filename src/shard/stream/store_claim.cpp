@@ -94,15 +94,15 @@ class StoreClaim {
     was_served_ = claimant_.is_upgrade && disk_.IsMissing(kNextOwnerFile);
     if (!disk_.ReadIfPresent(kOwnerFile, kOwnerBytesMax, last_owner_) && !was_served_)
       return Failed("read ");
-    if (!claimant_.is_upgrade && !CompareCreation()) return Failed("read ");
+    if (!was_served_ && !CompareCreation()) return Failed("read ");
     absl::StatusOr<cluster::IncarnationRecord> incarnations = ReadIncarnations(disk_, root_);
     const bool is_damaged = absl::IsDataLoss(incarnations.status());
     if (!incarnations.ok() && !(is_damaged && found_.is_confirmed)) return incarnations.status();
     if (!is_damaged) found_.record = *std::move(incarnations);
     const bool is_done = found_.is_confirmed ? ApplyConfirmation(is_damaged)
                                              : FollowRemovedOwner() && CompareOwner();
+    if (is_done && !claimant_.is_upgrade && found_.may_load()) RecordCreation();
     if (!is_done || !RemoveConfirmations()) return Failed("write to ");
-    if (!claimant_.is_upgrade && found_.may_load()) RecordCreation();
     return std::move(found_);
   }
 
@@ -163,7 +163,8 @@ class StoreClaim {
     const bool is_in_place = cluster::StoreOwner::Decode(last_owner_) == own_ && !is_restored_;
     if (!claimant_.confirms_stores)
       return !is_in_place && record_.cluster != 0 && !last_owner_.empty();
-    if (record_.cluster != 0 || !found_.record.history.empty()) return !is_in_place;
+    if (record_.cluster != 0 || !found_.record.history.empty() || found_.record.chosen)
+      return !is_in_place;
     // It ran on a single server, so its streams may have the names of those of the cluster.
     return claimant_.has_streams;
   }

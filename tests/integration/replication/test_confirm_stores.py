@@ -37,6 +37,11 @@ def check_unacknowledged(cluster, member, subject):
         cluster.client(member).once(subject, b"in doubt")
 
 
+def check_refused_after_upgrade(member):
+    assert member.upgrade().returncode == 0
+    assert "no operator has confirmed it" in member.get("/healthz").body
+
+
 def check_all(cluster, sent):
     for name, messages in sent.items():
         cluster.check_copies(name, messages | cluster.app.fill(name, 1))
@@ -160,6 +165,7 @@ def test_a_backup_that_is_restored_in_place_waits_for_an_operator(new_cluster, m
         first.kill()
         first.start()
         first.wait_for_log("it was moved or copied, and no operator has confirmed it")
+    check_refused_after_upgrade(first)
     check_unacknowledged(cluster, first, "ONE.a")
     first.follow_advice(martlet)
     cluster.wait_until_healthy()
@@ -179,6 +185,7 @@ def test_the_store_of_a_single_server_waits_for_an_operator(new_cluster, martlet
     first.configure(first.base + accounts())
     first.start()
     first.wait_for_log("it has streams from outside a cluster, and no operator has confirmed it")
+    check_refused_after_upgrade(first)
     check_unacknowledged(cluster, first, "OWN.a")
     first.follow_advice(martlet)
     cluster.wait_until_healthy()

@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "encodings.h"
+#include "paged_logs.h"
 #include "simulated_disk.h"
 #include "store/journal.h"
 #include "store/log_cut.h"
@@ -133,6 +134,26 @@ TEST_F(Inventory, ACompactedBlockThatGoesIsReported) {
   EXPECT_EQ(LostAtStart(), lost);
 }
 
+TEST(CompactedBlock, NamesTheMessageThatItHasLost) {
+  SimulatedDisk disk(1);
+  std::unique_ptr<MessageLog> log = kPlainLog.Open(disk, kInventoryBlockBytes);
+  for (int at = 1; at <= 300; ++at) log->Append("a", "", "body" + std::to_string(at) + ".", 1);
+  for (uint64_t at = 1; at <= 200; ++at) {
+    if (at % 50 != 1) log->Remove(at);
+  }
+  Settle(*log);
+  log.reset();
+  std::string text;
+  const std::string path = BlockPathsOf(disk).front();
+  ASSERT_TRUE(disk.ReadIfPresent(path, SIZE_MAX, text));
+  ASSERT_EQ(text.find("body50."), text.npos);
+  ASSERT_TRUE(disk.Open(path, Disk::Mode::kExisting)->Write(text.find("body51."), "x"));
+  for (const std::string& index : FilesEndingIn(disk, ".sum")) disk.Remove(index);
+  LoadReport report;
+  log = kPlainLog.Open(disk, kInventoryBlockBytes, &report);
+  EXPECT_EQ(std::ranges::count(report.lost, 51), 1);
+}
+
 TEST_F(Inventory, BlocksAreRemovedAlthoughItCannotBeWritten) {
   const size_t before = BlockPathsOf(disk_).size();
   bool has_failed = false;
@@ -189,7 +210,11 @@ TEST(LeftJournal, NeverOverwritesWhatAFileHasGotSince) {
     (void)Journal::Recover(disk);
     disk.Heal();
     disk.set_fault(refuse);
-    ASSERT_FALSE(Journal::Recover(disk).value().unapplied.contains("d/other"));
+    const ReplayReport report = Journal::Recover(disk).value();
+    ASSERT_FALSE(report.unapplied.contains("d/other"));
+    const uint64_t written = disk.written();
+    ASSERT_EQ(Journal::RecoverAgain(disk, report).value().unapplied.size(), 1U);
+    EXPECT_EQ(disk.written(), written);
     ASSERT_TRUE(disk.Open("d/other", Disk::Mode::kExisting)->WriteDurably(0, "new"));
     disk.Heal();
     disk.Crash([] { return false; });

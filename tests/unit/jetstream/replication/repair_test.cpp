@@ -267,7 +267,7 @@ TEST(PieceMerge, AReplicaThatIsBehindAddsOnlyWhatIsMissed) {
   EXPECT_EQ(merged->messages, PieceOf({1, 2}).messages);
   EXPECT_EQ(merged->unreadable, std::vector<uint64_t>{5});
   EXPECT_TRUE(merged->has_declined);
-  merged = MergePieces(pieces, {.sequences = {1, 9}, .trusts_replicas_behind = true});
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .is_lenient = true});
   EXPECT_EQ(merged->messages, PieceOf({1, 2, 4}).messages);
   pieces[1].messages = "\xFF";
   EXPECT_FALSE(MergePieces(pieces, {.sequences = {1, 9}}));
@@ -278,7 +278,7 @@ TEST(PieceMerge, AGapWhereAReplicaHasNoDamageIsARemoval) {
   std::optional<MergedPiece> merged = MergePieces(pieces, {.sequences = {1, 9}});
   EXPECT_EQ(merged->messages, PieceOf({1, 3, 4, 5}).messages);
   EXPECT_EQ(merged->open, (std::vector<SequenceRange>{{6, 7}}));
-  merged = MergePieces(pieces, {.sequences = {1, 9}, .distrusts_gaps = true});
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .is_lenient = true});
   EXPECT_EQ(merged->messages, PieceOf({1, 2, 3, 4, 5}).messages);
 }
 
