@@ -98,9 +98,7 @@ class Fault {
 
   void Kill() {
     AwaitBucketCall();
-    Begin("kill");
-    world_.killed_at = Now();
-    node_.Stop(SIGKILL);
+    KillFor("kill");
     StartLater();
   }
 
@@ -108,6 +106,32 @@ class Fault {
     AwaitBucketCall();
     Begin("power cut");
     node_.CutPower();
+    StartLater();
+  }
+
+  // These two need the other replicas of each stream.
+  void LoseDisk() {
+    KillFor("lost disk");
+    FileSystem& disk = node_.host.disk;
+    disk.SetNames({{disk.Find(nullptr, "/store"), nullptr}});
+    disk.Sync(*disk.Find(nullptr, "/").inode);
+    StartLater();
+  }
+
+  void DamageBlock() {
+    KillFor("damaged block");
+    if (const std::vector<FileSystem::Place> blocks = NewestBlocks(); !blocks.empty()) {
+      const FileSystem::Place block = chance_.Pick(blocks);
+      FileSystem& disk = node_.host.disk;
+      DiskFile file(disk, *block.inode);
+      const auto offset = chance_.Bits() % block.inode->size;
+      const int64_t harm = chance_.Between(0, 3);
+      Trace("FAULT", absl::StrCat(block.name, " gets harm ", harm, " at ", offset));
+      if (harm == 0) disk.SetNames({{block, nullptr}});
+      if (harm == 1) file.Resize(0);
+      if (harm == 2) file.Resize(offset);
+      if (harm == 3) file.WriteAt(offset, "damage");
+    }
     StartLater();
   }
 
@@ -206,6 +230,27 @@ class Fault {
   void Begin(const std::string& text) {
     text_ = node_.host.name + " " + text;
     Trace("FAULT", text_);
+  }
+
+  void KillFor(const std::string& text) {
+    Begin(text);
+    world_.killed_at = Now();
+    node_.Stop(SIGKILL);
+  }
+
+  // A start reads these. Damage in older ones would show later, when the world counts as calm.
+  std::vector<FileSystem::Place> NewestBlocks() const {
+    std::vector<FileSystem::Place> blocks;
+    const Inode* const streams = node_.host.disk.Find(nullptr, "/store/martlet/streams").inode;
+    if (streams == nullptr) return blocks;
+    for (const auto& [id, directory] : streams->entries) {
+      const auto newest = std::find_if(
+          directory->entries.rbegin(), directory->entries.rend(),
+          [](const auto& file) { return file.first.ends_with(".log") && file.second->size > 0; });
+      if (newest != directory->entries.rend())
+        blocks.push_back({directory, newest->first, newest->second});
+    }
+    return blocks;
   }
 
   // So that crashes meet each step of an upload or a deletion, and what follows it on the disk.
@@ -321,11 +366,14 @@ void InjectSingleFailures(World& world, Chance& chance) {
     AwaitNextFault(world, chance);
     world.first_failure = std::min(world.first_failure, Now());
     world.calm_from = kNever;
-    const Fault::Kind kind =
+    Fault::Kind kind =
         world.failure == Failure::kCutLink ? &Fault::CutLink
         : world.failure == Failure::kSlowLinks
             ? &Fault::SlowLinks
             : chance.Pick({&Fault::Kill, &Fault::PowerCut, &Fault::Freeze, &Fault::Partition});
+    // From a copy, so that recorded seeds keep the rest of their plans.
+    if (Chance own = Chance(chance).Fork(); world.failure == Failure::kOutage && own.OneIn(3))
+      kind = own.Pick({&Fault::LoseDisk, &Fault::DamageBlock});
     world.last_failure = Now();
     (Fault(world, chance, *world.victim).*kind)();
   }

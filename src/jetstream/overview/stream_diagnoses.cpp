@@ -227,7 +227,7 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
 std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
   if (stream.is_replica) {
     return "A replica catches up by itself once a majority of the stream's servers is there, and "
-           "its account has JetStream.";
+           "its account has JetStream. If all replicas are damaged, start all its servers.";
   }
   if (stream.id.empty()) return "Make store_dir/martlet/streams readable; the server retries.";
   const std::string set_aside =

@@ -12,16 +12,31 @@ namespace martlet::jetstream {
 namespace {
 
 constexpr std::string_view kOtherStuckKind = "stuck_consumers";
+constexpr std::string_view kMessagesLost = "messages_lost";
 
 // A later release may know more kinds.
 std::string_view StaticKind(std::string_view kind) {
+  if (kind == kMessagesLost) return kMessagesLost;
   if (kind == kSettingEnded) return kSettingEnded;
   if (kind == kOffloadEnded) return kOffloadEnded;
   const auto* const known = std::ranges::find(kStuckKinds, kind);
   return known != kStuckKinds.end() ? *known : kOtherStuckKind;
 }
 
+// Only `info`, because nothing can be done that would end it.
+metrics::Diagnosis DiagnoseLoss(const Account& account, const Stream& stream) {
+  return {kMessagesLost,
+          metrics::Diagnosis::Severity::kInfo,
+          "Up to " + std::to_string(stream.storage().damage().lost_count) + " messages of stream " +
+              stream.name() + " of account " + account.name() +
+              " were damaged, or were being written in a crash. Its info lists them as lost.",
+          "Check the disk. If they had been acknowledged, publish them again.",
+          account.name(),
+          stream.name()};
+}
+
 void AddStuckOfStream(const Account& account, const Stream& stream, StuckConsumers& found) {
+  if (stream.storage().damage().lost_count > 0) found.Add(DiagnoseLoss(account, stream), 0);
   const auto add_ended = [&](std::string_view consumer, const Metadata& metadata) {
     if (auto ended = DiagnoseEndedSettings(account.name(), stream.name(), consumer, metadata))
       found.Add(*std::move(ended), 0);

@@ -9,6 +9,7 @@
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/cluster_info.h"
 #include "jetstream/replication/former_followers.h"
+#include "jetstream/replication/piece_merge.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
 #include "jetstream/stream/stream.h"
@@ -262,7 +263,10 @@ void Leadership::StopStream() {
 
 void Leadership::AcceptLoss() {
   CHECK(!replica_.has_other_voters());  // or they would have to be asked
-  replica_.damage.GiveUp(*replica_.store().log(), {}, replica_.store().head());
+  ReplicaStore& own = replica_.store();
+  store::LoadReport lost;
+  AddGaps(own.lost_at_load(), *own.log(), lost);
+  replica_.damage.GiveUp(*own.log(), std::move(lost), own.head());
   pipeline_->entry().AddTotals();
 }
 

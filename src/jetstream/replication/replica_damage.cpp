@@ -26,9 +26,13 @@ void ReplicaDamage::CheckTotals() {
   if (applied == 0 || applied < trusted_from_ || replica_.is_malformed() ||
       replica_.group().needs_copy())
     return;
-  if (!replica_.store().has_expected_totals()) {
+  ReplicaStore& own = replica_.store();
+  // A sole voter keeps its damaged files, so each start finds the loss that it has reported.
+  const bool has_new_loss =
+      own.TakeLostSynced() && (replica_.has_other_voters() || !own.head().loss);
+  if (!own.has_expected_totals()) {
     Note("differs from what its group has committed");
-  } else if (replica_.store().has_lost_synced() && replica_.has_other_voters()) {
+  } else if (has_new_loss) {
     // The damage may also have taken the marks of as many removals.
     Note("has a damaged file");
   }
@@ -85,6 +89,7 @@ void ReplicaDamage::GiveUp(const store::MessageLog& left, store::LoadReport lost
   std::string text = "is damaged and has no sound replica; it goes on with " +
                      std::to_string(state.messages) + " of " + std::to_string(totals.messages) +
                      " messages";
+  if (state.messages > totals.messages) text += ", so removed ones have returned";
   if (!lost.lost.empty()) {
     text += ". The stream's info lists the lost ones, from sequence " +
             std::to_string(std::ranges::min(lost.lost)) + " on";

@@ -80,8 +80,8 @@ class ReplicaStore final : private EntryReader {
   bool is_loaded() const { return is_loaded_; }
   /// Where the last Load() has missed messages.
   const std::vector<store::SequenceRange>& lost_at_load() const { return lost_at_load_; }
-  /// Whether some of them were synced, so that no crash explains it.
-  bool has_lost_synced() const { return has_lost_synced_; }
+  /// Whether some of them were synced, so that no crash explains it. Once for each load.
+  bool TakeLostSynced() { return std::exchange(has_lost_synced_, false); }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
   /// What was applied since the last Save().

@@ -44,7 +44,7 @@ def test_a_start_needs_no_summaries_of_old_blocks_unless_the_store_was_copied(se
 
 
 def test_emptied_and_missing_blocks_are_reported(server):
-    one = server(config=CONFIG)
+    one = server(config=CONFIG + '\nhttp: "127.0.0.1:-1"')
     stream = OldBlocks(one)
     one.end(30)
     blocks = sorted(pathlib.Path(one.dir).glob("martlet/streams/*/*.log"))
@@ -61,6 +61,7 @@ def test_emptied_and_missing_blocks_are_reported(server):
     assert state["lost"]["msgs"] == lost
     assert (state["messages"], state["last_seq"]) == (stream.last - len(lost), stream.last)
     assert f"Up to {len(lost)} messages of stream" in one.log()
+    assert "messages_lost" in [found["kind"] for found in one.json("/diagz")["diagnoses"]]
 
 
 def test_rare_subjects_are_found_in_sections_after_a_purge_and_a_kill(server):

@@ -193,6 +193,28 @@ TEST_F(Repair, AMessageThatReturnsDoesNotStandInForALostOne) {
   EXPECT_FALSE(Get(kRemoved));
 }
 
+TEST_F(Repair, RemovedMessagesThatReturnHideNoLoss) {
+  for (const std::string replicas : {"3", "1"}) {
+    Create(R"("num_replicas":)" + replicas);
+    for (uint64_t sequence = 1; sequence <= 20; ++sequence) Publish(BodyOf(sequence));
+    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.PURGE.S", R"({"seq":11})").Has("success"));
+    world_.Pass(30'000);
+    for (Server& server : world_.servers) {
+      const bool has_replica = server.Find("S") != nullptr;
+      server.Kill(false);
+      if (size_t at = 0; has_replica) {
+        const std::string path = FileWith(server, 19, at);
+        server.disk->Truncate(path, at);
+      }
+    }
+    ASSERT_TRUE(world_.StartAll());
+    EXPECT_FALSE(Get(19));
+    EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[19,20])"));
+    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+    world_.Pass(1000);
+  }
+}
+
 TEST_F(Repair, TheIdsOfRemovedMessagesStay) {
   Fill(R"("num_replicas":3,"duplicate_window":3600000000000)");
   const auto put = [&] { return world_.Ask("s.a", "job", "NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n"); };
