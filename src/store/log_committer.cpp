@@ -153,14 +153,15 @@ size_t LogCommitter::UncommittedBytes() const {
 
 bool LogCommitter::Stage() {
   CHECK(!has_background());
-  // So much is cheaper to sync than to write twice, unless it must not be torn.
-  is_staged_ = needs_journal_ || UncommittedBytes() < SmallBytes();
-  if (!is_staged_) return true;
-  // A replay creates no file. If the commit never comes, a start removes the empty ones.
+  // A replay creates no file, and Apply() cannot, since that may have to wait for the journal. If
+  // the commit never comes, a start removes the empty ones.
   for (const uint64_t first : changed_) {
     LogBlock* const block = blocks_.Find(first);
     if (block != nullptr && !CreateFile(*block)) return false;
   }
+  // So much is cheaper to sync than to write twice, unless it must not be torn.
+  is_staged_ = needs_journal_ || UncommittedBytes() < SmallBytes();
+  if (!is_staged_) return true;
   return std::all_of(changed_.begin(), changed_.end(), [&](uint64_t first) {
     LogBlock* const block = blocks_.Find(first);
     return block == nullptr || files_->Stage(first, block->committed_bytes(), block->uncommitted(),

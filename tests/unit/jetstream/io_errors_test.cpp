@@ -201,8 +201,9 @@ TEST(IoErrors, AFileThatRefusesTheJournalTakesOnlyItsStreamOffline) {
 TEST(IoErrors, AFullDiskAfterACrashTakesOnlyTheStreamsOfTheJournalOffline) {
   FilledStore store;
   store.Restart();
-  store.world.Ask("Q", std::string(100, 'x'));
-  store.world.Ask("Q", std::string(100, 'x'));
+  // Larger ones would not go through the journal.
+  store.world.Ask("Q", "x");
+  store.world.Ask("Q", "x");
   store.world.Kill();
   store.disk.Crash([] { return false; });
   store.disk.set_capacity(store.disk.bytes() / 2);  // what the start frees makes no room

@@ -194,10 +194,13 @@ TEST_F(Repair, AMessageThatReturnsDoesNotStandInForALostOne) {
 }
 
 TEST_F(Repair, RemovedMessagesThatReturnHideNoLoss) {
+  for (Server& server : world_.servers) server.settings.block_bytes = 1 << 20;
   for (const std::string replicas : {"3", "1"}) {
     Create(R"("num_replicas":)" + replicas);
     for (uint64_t sequence = 1; sequence <= 20; ++sequence) Publish(BodyOf(sequence));
-    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.PURGE.S", R"({"seq":11})").Has("success"));
+    for (const char* const request :
+         {R"({"no_erase":true,"seq":11})", R"({"no_erase":true,"seq":12})"})
+      ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", request).Has("success"));
     world_.Pass(30'000);
     for (Server& server : world_.servers) {
       const bool has_replica = server.Find("S") != nullptr;
