@@ -112,6 +112,7 @@ bool ReplicaStore::Load() {
   if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
     report.AddLost(last + 1, written_.last_sequence - last);
   has_lost_synced_ = report.has_lost_inside && !report.unreadable;
+  lacks_end_ = store::RangesHave(report.lost_ranges, written_.last_sequence) && !report.unreadable;
   lost_at_load_ = report.lost_ranges;
   // A replica saves only committed ids, and its peers may give it the lost messages back.
   if (head_.member.voters.size() > 1) report.lost_ranges.clear();
@@ -236,6 +237,7 @@ void ReplicaStore::AppendStubs() {
 }
 
 void ReplicaStore::OnOperation(const Operation& operation) {
+  lacks_end_ = false;
   const auto* const append = std::get_if<op::Append>(&operation);
   if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
   if (append != nullptr && !append->message.headers.empty()) RememberId(append->message);

@@ -81,7 +81,11 @@ class ReplicaStore final : private EntryReader {
   /// Where the last Load() has missed messages.
   const std::vector<store::SequenceRange>& lost_at_load() const { return lost_at_load_; }
   /// Whether some of them were synced, so that no crash explains it. Once for each load.
-  bool TakeLostSynced() { return std::exchange(has_lost_synced_, false); }
+  /// REQUIRES: all entries that the files may have seen are applied.
+  bool TakeLostSynced() {
+    const bool lacked_end = std::exchange(lacks_end_, false);
+    return std::exchange(has_lost_synced_, false) || lacked_end;
+  }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
   /// What was applied since the last Save().
@@ -202,6 +206,8 @@ class ReplicaStore final : private EntryReader {
   std::optional<StreamCache::Entry> cached_;
   std::vector<store::SequenceRange> lost_at_load_;
   bool has_lost_synced_ = false;
+  // The files end before the checkpoint, and no later operation can have removed that end.
+  bool lacks_end_ = false;
   bool is_loaded_ = true;
   bool has_erased_ = false;
   bool has_queues_ = false;      // a consumer has had a QueueRecord

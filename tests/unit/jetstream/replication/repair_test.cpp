@@ -218,6 +218,17 @@ TEST_F(Repair, RemovedMessagesThatReturnHideNoLoss) {
   }
 }
 
+TEST_F(Repair, RemovalsAfterTheCheckpointAreNoDamage) {
+  Fill(R"("num_replicas":3,"max_msgs":10)");
+  for (int round = 0; round < 3; ++round) {
+    for (uint64_t count = 0; count < 200; ++count) Publish(BodyOf(count));
+    for (Server& server : world_.servers) server.Kill(round == 1);
+    ASSERT_TRUE(world_.StartAll());
+    ExpectNoLoss(10);
+  }
+  EXPECT_THAT(world_.log, Not(HasSubstr("damaged")));
+}
+
 TEST_F(Repair, TheIdsOfRemovedMessagesStay) {
   Fill(R"("num_replicas":3,"duplicate_window":3600000000000)");
   const auto put = [&] { return world_.Ask("s.a", "job", "NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n"); };
