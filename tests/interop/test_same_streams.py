@@ -46,6 +46,8 @@ class Sequence:
         self.unacked = []    # the reply subjects of deliveries
         self.purged = set()  # consumers that have seen a purge: nats-server may have moved them to any gap
         self.dry = set()     # those that have looked beyond their last message
+        self.ids = {}        # the sequence that each Nats-Msg-Id has got
+        self.forgotten = {}  # those that nats-server has lost in a restart, because their messages were gone
 
     def run(self):
         weights = {self.publish: 36, self.fetch: 16, self.ack: 16, self.put_consumer: 8, self.get: 4,
@@ -138,6 +140,7 @@ class Sequence:
     # Steps --------------------------------------------------------------------------------------
 
     def create_stream(self):
+        self.ids, self.forgotten = {}, {}
         self.api("STREAM.CREATE.S", {
             "name": "S", "subjects": ["s.>"], "duplicate_window": HOUR_NS, **self.limits(),
             **self.some(0.4, {"retention": ("interest", "workqueue"), "storage": ("memory",)}),
@@ -164,7 +167,13 @@ class Sequence:
         if headers.get("Nats-Rollup") in ("sub", "all"):
             self.before_purge()
         body = self.rng.randbytes(self.rng.randrange(20)).hex()
-        self.both(StreamTalk.request, self.rng.choice(SUBJECTS), body, headers)
+        if headers.get("Nats-Msg-Id") in self.forgotten:
+            del headers["Nats-Msg-Id"]
+        if self.stream["state"]["last_seq"] in self.forgotten.values():
+            headers.pop("Nats-Expected-Last-Msg-Id", None)
+        ack = self.both(StreamTalk.request, self.rng.choice(SUBJECTS), body, headers)
+        if "Nats-Msg-Id" in headers and ack.get("seq"):
+            self.ids[headers["Nats-Msg-Id"]] = ack["seq"]
 
     def query(self):
         return self.rng.choice(({"seq": self.sequence()}, {"last_by_subj": self.rng.choice(FILTERS)},
@@ -240,6 +249,8 @@ class Sequence:
                 self.unacked.remove(reply)
 
     def restart(self):
+        self.forgotten |= {name: sequence for name, sequence in self.ids.items()
+                           if "error" in self.api("STREAM.MSG.GET.S", {"seq": sequence})}
         print("restart")
         for talk in self.talks:
             talk.restart()
