@@ -108,7 +108,8 @@ def test_new_names_are_synced_before_the_response(start):
             step()
             created, unsynced = set(), set()
             for call, path in calls(one):
-                is_optional = path.endswith(("/reserve", "reached", ".sum", "/inventory.new")) or "/names" in path
+                is_optional = (path.endswith(("/reserve", "reached", ".sum", "/inventory.new"))
+                               or "/martlet/names" in path)
                 if call == "create" and path not in created and not is_optional:
                     created.add(path)
                     unsynced.add(os.path.dirname(path))
