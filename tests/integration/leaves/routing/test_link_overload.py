@@ -51,17 +51,19 @@ def test_interest_larger_than_the_output_limit_arrives_whole_and_once(nodes, own
 def test_the_first_link_of_an_account_may_read_its_interest_late(nodes, own):
     hub = nodes.hub(top="max_pending: 1MB, write_deadline: '60s'", flags=("--shards", "1"))
     count = 12000  # more than socket buffers hold
-    with User(hub) as client, Client(hub.leaf_port, greet=False) as leaf:
+    with User(hub) as client:
         client.send(b"".join(b"SUB s.%01000d %d\r\n" % (sid, sid) for sid in range(count)))
         client.flush()
-        leaf.read_info()
-        leaf.send(b'CONNECT {"name":"late"}\r\n')
-        for _ in range(100):  # each takes a turn of the shard, and so a piece of its walk through the index
-            client.flush()
-        heard = 0
-        while heard < count:
-            heard += leaf.line().startswith(b"LS+ s.")
-        assert [link["name"] for link in hub.links()] == ["late"]
+        # Only now, because the hub closes a link that has not logged in within two seconds.
+        with Client(hub.leaf_port, greet=False) as leaf:
+            leaf.read_info()
+            leaf.send(b'CONNECT {"name":"late"}\r\n')
+            for _ in range(100):  # each takes a turn of the shard, and so a piece of its walk through the index
+                client.flush()
+            heard = 0
+            while heard < count:
+                heard += leaf.line().startswith(b"LS+ s.")
+            assert [link["name"] for link in hub.links()] == ["late"]
 
 
 def test_each_of_many_links_gets_one_copy_and_hears_of_a_shared_subject_once(nodes):
