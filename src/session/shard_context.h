@@ -76,7 +76,8 @@ struct ShardContext : delivery::ShardCore {
 
   /// Handles what other shards have sent; set by the shard. Sessions call it where the order of
   /// their own input against that of other shards must hold (docs/internals/engine.md section 2,
-  /// "PONG is a barrier").
+  /// "PONG is a barrier"). A record may add or close any connection, so no caller may be walking a
+  /// list of them.
   std::function<void()> drain_inbound = [] {};
   /// For the resolver: a link of the system account is up; ShardStats::linked_servers has changed.
   std::function<void()> on_system_link = [] {};

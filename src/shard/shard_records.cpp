@@ -252,7 +252,9 @@ void Shard::StopRoutes() {
 }
 
 void Shard::OnStopPatience() {
-  for (Connection* connection : connections_) connection->Abort();
+  // A copy, because a closing session drains the rings, which may bring a new route.
+  for (Connection* connection : std::vector(connections_.begin(), connections_.end()))
+    connection->Abort();
 }
 
 void Shard::Tell(RecordKind kind) {

@@ -50,7 +50,7 @@ bool ClientSubscriber::Subscribe(const proto::Op& op, std::string_view rest) {
   // What was published on other shards before this SUB must not reach it. This comes first, because
   // it may also change the client's permissions.
   client_.context().drain_inbound();
-  if (!MaySubscribe(op)) return false;
+  if (client_.closing() || !MaySubscribe(op)) return false;
   const bool known = subscriptions_.Find(op.sid) != nullptr;
   if (!known && !subject::IsValidFilter(op.subject)) {
     client_.SendError("Invalid Subject");

@@ -72,6 +72,7 @@ void ClientAdmission::OnConnect(ClientSession& client, proto::ConnectInfo info) 
   // Also before the first CONNECT, subscriptions belong to the user who has made them.
   const bool may_change_user = HasCredentials(info) && client.listener().directory.required();
   if (connected_ || may_change_user) ClientSubscriber(client).DropAll();
+  if (client.closing()) return;  // by a record that DropAll() has drained
   client.SetWishes({.verbose = info.verbose,
                     .pedantic = info.pedantic,
                     .echo = info.echo,

@@ -130,6 +130,7 @@ bool MqttSubscriber::MayReadAhead(uint8_t first_byte) const {
 void MqttSubscriber::BeginRequest() {
   // What other shards have published before is in front of it.
   mqtt_.client().context().drain_inbound();
+  if (mqtt_.client().closing()) return;
   const bool saves = TakeQueued();
   if (feeds_.awaits_sequence()) {
     // After a crash, a message must not be repeated with another QoS than it was sent with.

@@ -139,13 +139,17 @@ void RouteSession::OnFlushed() {
 }
 
 void RouteSession::SendPong() {
-  if (registered_ && !interest_.told_all()) {
-    ++pongs_owed_;
-    return;
-  }
   context().drain_inbound();
-  if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
-  SendLine("PONG\r\n");
+  ++pongs_owed_;
+  if (!registered_ || interest_.told_all()) WriteOwedPongs();
+}
+
+// It must not drain the rings: a record may add a route to the list that the caller is walking.
+void RouteSession::WriteOwedPongs() {
+  for (; pongs_owed_ > 0; --pongs_owed_) {
+    if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
+    SendLine("PONG\r\n");
+  }
 }
 
 // A server that connects says who it is before anything else, and its first byte tells whether it
@@ -366,7 +370,7 @@ void RouteSession::AskFlushedPong(uint64_t barrier) {
 }
 
 void RouteSession::OnPeerKnowsAll() {
-  for (; pongs_owed_ > 0; --pongs_owed_) AnswerPing();
+  WriteOwedPongs();
   for (const uint64_t barrier : std::exchange(barriers_to_ask_, {})) AskPong(barrier);
 }
 

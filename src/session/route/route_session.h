@@ -148,6 +148,7 @@ class RouteSession final : public delivery::RouteRecipient {
   void OnInfo(std::string_view text);
   void AnswerPing();
   void SendPong();
+  void WriteOwedPongs();
   void OnFlushRequest();
   void OnFlushed();
   void OnPong();

@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -65,6 +66,27 @@ TEST_F(RouteTest, TellsFirstAndLastPlainSubscription) {
   two.Feed("UNSUB 1\r\n");
   Tell();
   EXPECT_EQ(route.Take(), "RS- $G foo\r\n");
+}
+
+TEST_F(RouteTest, ARouteThatRegistersWhileAnotherIsOwedAPongHearsAllInterest) {
+  Use(1);
+  world->Connect(0).Feed("SUB foo 1\r\n");
+  ShardContext& context = world->context(0);
+  Route first(context, 1);
+  Route second(context, 2);
+  first.session.Register(Unpooled());
+  first.Feed("PING\r\nPING\r\n");
+  // The control shard's record waits in a ring from here on.
+  bool is_waiting = true;
+  const auto usual = std::exchange(context.drain_inbound, [&] {
+    if (std::exchange(is_waiting, false)) second.session.Register(Unpooled());
+  });
+  Tell();
+  std::exchange(context.drain_inbound, usual)();
+  second.Feed("PING\r\n");
+  Tell();
+  EXPECT_EQ(first.Take(), "RS+ $G foo\r\nPONG\r\nPONG\r\n");
+  EXPECT_EQ(second.Take(), "RS+ $G foo\r\nPONG\r\n");
 }
 
 TEST_F(RouteTest, ARunKeepsItsOrderForAGroupWithSeveralFilters) {
