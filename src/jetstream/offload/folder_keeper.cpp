@@ -124,8 +124,9 @@ void FolderKeeper::OnListed(ListedFolder listed, bool is_whole) {
 std::string FolderKeeper::SweepError() const {
   if (foreign_claim_.empty() || state().empty()) return sweep_retry_.error;
   return "another copy of this store uses the same objects, so none is deleted; if that copy is "
-         "gone for good, remove " +
-         state().folder().name + "/" + foreign_claim_ + " from the bucket";
+         "gone for good, run 'martlet jetstream confirm --config FILE --claim " +
+         state().folder().name + "/" + foreign_claim_ +
+         "' with this server's configuration, which gives up the messages that only the copy has";
 }
 
 }  // namespace martlet::jetstream

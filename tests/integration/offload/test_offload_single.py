@@ -1,6 +1,7 @@
 """A single server with a directory as its bucket."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -168,6 +169,35 @@ def test_a_copy_of_the_store_deletes_nothing_of_the_original(start, bucket, tmp_
     other.change("STREAM.DELETE.S")
     wait_for(lambda: set(bucket.glob("*/claim-*")) == claims, "the copy takes only its own claim back")
     own.start()
+    assert app.messages("S") == sent
+
+
+def test_the_advised_command_removes_only_the_claim_of_the_former_store(start, martlet, bucket, tmp_path):
+    own, app = start()
+    sent = o.offloaded_stream(app)
+    assert own.end() == 0
+    shutil.copytree(tmp_path / "store", tmp_path / "new-disk")
+    moved, app = start(store="new-disk")
+    o.wait_for_error(app, "another copy", "cleanup_error")
+    advice = re.search(r"run 'martlet ([^']+)'", o.status(app)["cleanup_error"])[1]
+    *command, former = advice.replace("FILE", moved.config_path).split()
+
+    def files(prefix=""):
+        return {str(path.relative_to(bucket)) for path in bucket.glob(f"*/{prefix}*")}
+
+    def confirm(*claims):
+        return subprocess.run([*martlet, *command, *claims], capture_output=True, text=True, check=False)
+
+    before = files()
+    (present,) = files("claim-") - {former}
+    for other, error in [(present, "no claim would be left"), (former + "0", "the bucket has no"),
+                         (min(files("data-")), "is no claim"), ("../bucket/" + present, "is no claim")]:
+        done = confirm(former, other)
+        assert done.returncode != 0 and error in done.stderr
+    assert before <= files()
+    assert confirm(former).returncode == 0
+    assert before - files() == {former}
+    wait_for(lambda: "cleanup_error" not in o.status(app), "the next check of claims", seconds=30 + PATIENCE_SECONDS)
     assert app.messages("S") == sent
 
 
