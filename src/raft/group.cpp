@@ -286,6 +286,13 @@ bool Group::HandOver(MemberId to) {
   return !failed();
 }
 
+void Group::StepDown() {
+  if (!is_leader()) return;
+  timers_.Wake();
+  Run({CoreAction::kFollow});
+  Settle();
+}
+
 void Group::SetEligible(bool eligible) {
   if (std::exchange(eligible_, eligible) != eligible) OnFitnessChange();
 }

@@ -108,6 +108,8 @@ class Group {
   /// Begins to hand over to a voter; 0: to the most current one. False: there is none, or it does
   /// not lead.
   bool HandOver(MemberId to = 0);
+  /// Stops leading without a successor.
+  void StepDown();
   /// A member that is not eligible votes and takes entries, but starts no election, accepts no
   /// hand-over, and hands over if it leads and can.
   void SetEligible(bool eligible);

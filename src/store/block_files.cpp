@@ -381,6 +381,7 @@ bool BlockFiles::Fill(uint64_t block, uint64_t offset, size_t bytes) {
                       ? !disk_.IsMissing(PathOf(block))
                       : !file->Read(offset, wanted, read_) && !file->Read(offset, bytes, read_);
   if (read_refused_) ++read_errors_;
+  if (read_refused_ && disk_.error_number() == EIO) bad_block_ = block;
   const bool filled = !read_refused_ && file != nullptr;
   if (!filled) readers_.erase(block);
   read_block_ = filled ? block : 0;

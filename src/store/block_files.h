@@ -133,6 +133,8 @@ class BlockFiles {
   bool read_refused() const { return read_refused_; }
   /// How many calls of Read() were refused.
   uint64_t read_errors() const { return read_errors_; }
+  /// A block in which Read() has met an I/O error since the last call, as at a bad sector. 0: none.
+  uint64_t TakeBadBlock() { return std::exchange(bad_block_, 0); }
   /// Reading the entries of a block counts as a Read().
   void OnIndexRead(bool done);
   /// It is called after each Read() that went to the disk.
@@ -175,6 +177,7 @@ class BlockFiles {
   uint64_t read_block_ = 0;  // 0: none
   uint64_t read_offset_ = 0;
   std::string read_;
+  uint64_t bad_block_ = 0;
   bool read_refused_ = false;
   uint64_t read_errors_ = 0;
 };

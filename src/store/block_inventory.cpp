@@ -59,6 +59,15 @@ void BlockInventory::Add(const Rows& rows) {
   if (!unwritten_.empty()) (void)Write(/*sync=*/false);
 }
 
+void BlockInventory::AddDurably(uint64_t block, uint64_t last) {
+  if (last == synced_last_) return;
+  Add({{block, last}});
+  has_new_name_ |= synced_last_ == 0;
+  if (!Write(/*sync=*/true) || (has_new_name_ && !disk_.SyncDirectory(directory_))) return;
+  has_new_name_ = false;
+  synced_last_ = last;
+}
+
 bool BlockInventory::Lower(uint64_t block, uint64_t last) {
   if (const auto known = rows_.find(block); known != rows_.end() && known->second > last) {
     Set(block, last);

@@ -37,6 +37,8 @@ class BlockInventory {
 
   /// Adds or raises rows. They need no sync, and a failure costs only them.
   void Add(const Rows& rows);
+  /// The same for one row that a power cut must not take.
+  void AddDurably(uint64_t block, uint64_t last);
   /// Before a block is rewritten. `last` is the last message that it keeps; 0: none.
   bool Lower(uint64_t block, uint64_t last);
   /// Before these blocks are removed.
@@ -56,6 +58,7 @@ class BlockInventory {
   Rows rows_;
   std::string unwritten_;
   uint64_t bytes_ = 0;          // of the file; 0: it must be written anew
+  uint64_t synced_last_ = 0;    // of the last AddDurably()
   bool may_exist_ = false;      // the file
   bool has_withdrawn_ = false;  // and a crash could undo that
   bool has_new_name_ = false;   // a crash could bring an earlier file back

@@ -33,6 +33,13 @@ void LogCommitter::ListBlocks(uint64_t from) {
   files_->inventory().Add(rows);
 }
 
+void LogCommitter::ListLastBlock() {
+  if (blocks_.empty()) return;
+  const LogBlock& block = blocks_.back();
+  if (block.has_file && block.messages > 0 && block.first + block.messages <= committed_)
+    files_->inventory().AddDurably(block.first, block.Previous(committed_));
+}
+
 void LogCommitter::OnBlockStarted() {
   // A block that never gave a sequence away has the same name.
   generation_ += blocks_.Spare(blocks_.back().first);

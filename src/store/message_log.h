@@ -106,6 +106,8 @@ class MessageLog {
   void FindWaste(bool idle);
   /// Records the last committed sequence outside the blocks. Call it occasionally, after a sync.
   void SaveReached();
+  /// See LogCommitter.
+  void ListLastBlock() { committer_.ListLastBlock(); }
   /// The last sequence of the last successful Commit().
   uint64_t committed() const { return committer_.committed(); }
 
@@ -212,6 +214,8 @@ class MessageLog {
   bool read_refused() const { return files_ != nullptr && files_->read_refused(); }
   /// The number of such failures. See ReadCheck.
   uint64_t read_errors() const { return files_ == nullptr ? 0 : files_->read_errors(); }
+  /// See BlockFiles::TakeBadBlock().
+  uint64_t TakeBadBlock() { return files_ == nullptr ? 0 : files_->TakeBadBlock(); }
   /// The memory with copies of what the files have, and a call for whenever a read may add to it.
   size_t CachedBytes() const;
   void set_on_read(std::function<void()> on_read) { files_->set_on_read(std::move(on_read)); }

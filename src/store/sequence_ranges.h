@@ -19,6 +19,30 @@ inline bool RangesHave(std::span<const SequenceRange> ranges, uint64_t sequence)
   return found != ranges.end() && found->first <= sequence;
 }
 
+/// Makes such a set of ranges in any order, which may overlap.
+inline std::vector<SequenceRange> UnitedRanges(std::vector<SequenceRange> ranges) {
+  std::ranges::sort(ranges, {}, &SequenceRange::first);
+  std::vector<SequenceRange> united;
+  for (const SequenceRange& range : ranges) {
+    if (united.empty() || range.first > united.back().last) united.push_back(range);
+    united.back().last = std::max(united.back().last, range.last);
+  }
+  return united;
+}
+
+/// The first and the last sequence of each, as records and notes have them.
+inline std::vector<uint64_t> BoundsOf(std::span<const SequenceRange> ranges) {
+  std::vector<uint64_t> bounds;
+  for (const auto [first, last] : ranges) bounds.insert(bounds.end(), {first, last});
+  return bounds;
+}
+
+inline std::vector<SequenceRange> RangesOf(std::span<const uint64_t> bounds) {
+  std::vector<SequenceRange> ranges;
+  for (; bounds.size() >= 2; bounds = bounds.subspan(2)) ranges.push_back({bounds[0], bounds[1]});
+  return ranges;
+}
+
 inline std::vector<SequenceRange> CommonRanges(std::span<const SequenceRange> one,
                                                std::span<const SequenceRange> other) {
   std::vector<SequenceRange> common;

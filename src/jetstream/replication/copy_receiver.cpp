@@ -148,13 +148,9 @@ bool CopyReceiver::Take(note::Copy copy) {
   head.damaged = false;
   if (!target.Complete(*std::move(copy.rest), copy.ranges)) return replica_.files.NoteDisk(false);
   if (copying_->draft) {
-    StreamFiles* const files = target.files();
     if ((copy.index == position.index && !target.has_expected_totals()) ||
-        !replica_.files.NoteDisk(target.Save(true) && (files == nullptr || files->Finish()))) {
+        !replica_.damage.InstallDraft(copying_->draft))
       return false;
-    }
-    // If the old files stay, the next start removes them.
-    replica_.SwapStore(copying_->draft);
     replica_.Report(base::LogLevel::kInfo, "is repaired");
   }
   replica_.List();

@@ -152,7 +152,7 @@ void Leadership::FollowConfig() {
 }
 
 bool Leadership::Propose(bool at_once) {
-  if (replica_.damage.RepairsGuesses() || !Holds()) return false;
+  if (replica_.damage.RepairsBadBlock() || !Holds()) return false;
   EntryBuilder& entry = pipeline_->entry();
   entry.set_eager(replica_.succession.is_wanted() || replica_.outgoing.is_frozen() ||
                   cluster_.hands_over());

@@ -538,7 +538,7 @@ struct Piece {
   uint64_t last = 0;
   bool is_current = false;  // it has applied the leader's last entry
   /// Pairs of a first and a last sequence, between which damage may have taken messages from its
-  /// index.
+  /// index, or which it has not reached.
   std::vector<uint64_t> suspected = {};
   std::string messages = {};              // as in an entry
   std::vector<uint64_t> unreadable = {};  // only its index has them

@@ -10,19 +10,12 @@
 namespace martlet::jetstream {
 namespace {
 
-std::vector<SequenceRange> SuspectedIn(const note::Piece& piece) {
-  std::vector<SequenceRange> ranges;
-  for (size_t at = 1; at < piece.suspected.size(); at += 2)
-    ranges.push_back({piece.suspected[at - 1], piece.suspected[at]});
-  return ranges;
-}
-
 // All that the pieces say of each sequence.
 class PieceOffers final : public EntryReader {
  public:
   struct Offer {
     bool is_listed = false;   // by a current piece
-    size_t sure_listers = 0;  // the current pieces that list it and have no damage there
+    size_t sure_listers = 0;  // the pieces that list it and have no damage there
     std::optional<store::StoredMessage> message;
   };
 
@@ -37,8 +30,8 @@ class PieceOffers final : public EntryReader {
   }
   bool Add(const note::Piece& piece) {
     is_current_ = piece.is_current;
-    if (is_current_)
-      open_ = store::CommonRanges(open_, suspected_.emplace_back(SuspectedIn(piece)));
+    suspected_.push_back(store::RangesOf(piece.suspected));
+    if (is_current_) open_ = store::CommonRanges(open_, suspected_.back());
     for (const uint64_t sequence : piece.unreadable) List(sequence);
     return Read(piece.messages);
   }
@@ -48,7 +41,7 @@ class PieceOffers final : public EntryReader {
     if (sequence > last_) return nullptr;
     Offer& offer = offers_[sequence];
     offer.is_listed |= is_current_;
-    if (is_current_ && !store::RangesHave(suspected_.back(), sequence)) ++offer.sure_listers;
+    if (!store::RangesHave(suspected_.back(), sequence)) ++offer.sure_listers;
     return &offer;
   }
   void OnOperation(const Operation& operation) override {
@@ -65,7 +58,7 @@ class PieceOffers final : public EntryReader {
   const uint64_t last_;
   const bool takes_stubs_;
   bool is_current_ = false;                            // the piece that is being read
-  std::vector<std::vector<SequenceRange>> suspected_;  // of each current piece
+  std::vector<std::vector<SequenceRange>> suspected_;  // of each piece
   std::map<uint64_t, Offer> offers_;
 };
 
@@ -82,10 +75,12 @@ std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
   EntryWriter messages;
   for (const auto& [sequence, offer] : all.offers()) {
     const bool is_removed = all.IsRemoved(sequence, offer);
-    const bool may_exist = offer.is_listed || !is_removed;
-    const bool exists = rules.is_lenient ? may_exist : offer.is_listed && !is_removed;
-    if (!exists) {
-      merged.has_declined |= may_exist;
+    if (is_removed && !offer.is_listed) continue;
+    const Leniency needed = is_removed        ? Leniency::kListed
+                            : offer.is_listed ? Leniency::kNone
+                                              : Leniency::kOpen;
+    if (rules.leniency < needed) {
+      merged.has_declined = true;
     } else if (!offer.message) {
       merged.unreadable.push_back(sequence);
     } else if (offer.message->stub_bytes) {

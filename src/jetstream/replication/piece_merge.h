@@ -17,13 +17,17 @@ namespace martlet::jetstream {
 
 using store::SequenceRange;
 
+/// What is taken although it may have been removed. Each includes the one before.
+enum class Leniency : uint8_t {
+  kNone,
+  kOpen,    // in open ranges, what a replica has that is behind
+  kListed,  // all that a current replica lists, since another may not have noticed its damage
+};
+
 struct MergeRules {
   SequenceRange sequences;   // from the first of the pieces to the last of the stream
   bool takes_stubs = false;  // their bodies are still in the bucket
-  /// Takes all that a current replica lists, since another one may have damage that it has not
-  /// noticed, and in open ranges also what a replica has that is behind. Removed messages may
-  /// return.
-  bool is_lenient = false;
+  Leniency leniency = Leniency::kNone;
 };
 
 struct MergedPiece {
@@ -31,7 +35,7 @@ struct MergedPiece {
   std::string messages;              // as in an entry
   std::vector<uint64_t> unreadable;  // they exist, and no piece has them
   std::vector<SequenceRange> open;   // where every current replica may have lost messages
-  bool has_declined = false;         // a message that lenient rules would let in
+  bool has_declined = false;         // a message that more leniency would let in
 };
 
 /// A message exists if a current piece lists it, unless another one lacks it where that has no

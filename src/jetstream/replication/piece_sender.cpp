@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/copy_pace.h"
@@ -39,7 +40,10 @@ note::Piece PieceSender::Read(const note::PieceRequest& request) {
   const ReplicaStore& own = replica_.store();
   const uint64_t applied = replica_.group().applied().index;
   note::Piece piece = {.key = replica_.key(), .token = request.token, .last = UINT64_MAX};
-  if (replica_.damage.MayBeOfEarlierGroup()) return piece;
+  if (replica_.damage.MayBeOfEarlierGroup()) {
+    piece.suspected = {request.next, UINT64_MAX};
+    return piece;
+  }
   piece.is_current = CanApply() && applied == request.index;
   const uint64_t bytes = std::clamp<uint64_t>(request.bytes, 1, CopyPace::kBytesMax);
   const store::MessageLog& log = *own.log();
@@ -63,8 +67,10 @@ note::Piece PieceSender::Read(const note::PieceRequest& request) {
   if (at != 0) piece.last = at - 1;
   piece.messages = messages.Take();
   const store::SequenceRange covered = {request.next, piece.last};
-  for (const auto [first, last] : store::CommonRanges(replica_.damage.Suspected(), {&covered, 1}))
-    piece.suspected.insert(piece.suspected.end(), {first, last});
+  std::vector<store::SequenceRange> suspected = replica_.damage.Suspected();
+  if (!piece.is_current) suspected.push_back({log.state().last_sequence + 1, UINT64_MAX});
+  piece.suspected = store::BoundsOf(
+      store::CommonRanges(store::UnitedRanges(std::move(suspected)), {&covered, 1}));
   return piece;
 }
 

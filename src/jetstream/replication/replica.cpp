@@ -241,7 +241,7 @@ void Replica::ApplyCommitted() {
 
 void Replica::Commit() {
   if (reads.TakeMisread()) strand_.outbox.Discard();
-  if (!leads() && damage.RepairsGuesses()) strand_.outbox.Discard();
+  if (!leads() && damage.RepairsBadBlock()) strand_.outbox.Discard();
   if (leads()) leadership.Commit();
   if (leads() && (files.needs_clean_log() || store_->is_undo_full())) leadership.Flush();
   if (!leads()) strand_.outbox.Open();
@@ -255,6 +255,7 @@ void Replica::Maintain() {
   if (leads() && (sender.has_requests() || follows_members || succession.is_wanted()))
     leadership.FlushAtEndOfTurn();
   if (strand_.engine.closes) return;
+  if (!files.failure().empty()) damage.LeaveRepairToOthers();
   sender.ServeAll();
   if (leads() && follows_members && !has_pending()) members.Follow();
   if (leads()) outgoing.is_active() ? outgoing.Work() : succession.TryHandOver();

@@ -55,9 +55,23 @@ bool ReplicaDamage::Repairs(uint64_t sequence) {
   return true;
 }
 
-bool ReplicaDamage::RepairsGuesses() {
-  const uint64_t block = replica_.store().log()->pager().TakeRepaired();
+bool ReplicaDamage::RepairsBadBlock() {
+  store::MessageLog& log = *replica_.store().log();
+  const uint64_t block = std::max(log.pager().TakeRepaired(), log.TakeBadBlock());
   return block != 0 && Repairs(block);
+}
+
+// A hand-over would find nobody, since damaged members are unfit while they have a leader.
+void ReplicaDamage::LeaveRepairToOthers() {
+  constexpr uint64_t kFirstMs = 10'000;
+  constexpr uint8_t kDoublingsMax = 5;
+  if (!lacks_sound_leader_ || !replica_.store().head().damaged || !replica_.group().is_leader())
+    return;
+  lacks_sound_leader_ = false;
+  stands_from_ = replica_.now() + (kFirstMs << failed_repairs_);
+  if (failed_repairs_ < kDoublingsMax) ++failed_repairs_;
+  replica_.group().StepDown();
+  repair.End();
 }
 
 std::unique_ptr<ReplicaStore> ReplicaDamage::NewDraft() {
@@ -74,6 +88,16 @@ std::unique_ptr<ReplicaStore> ReplicaDamage::NewDraft() {
   return std::make_unique<ReplicaStore>(
       strand_, StreamRecord{replica_.key().account, own.created_ns(), own.config()},
       std::move(files));
+}
+
+bool ReplicaDamage::InstallDraft(std::unique_ptr<ReplicaStore>& draft) {
+  StreamFiles* const files = draft->files();
+  if (!replica_.files.NoteDisk(draft->Save(true) && (files == nullptr || files->Finish())))
+    return false;
+  // If the old files stay, the next start removes them.
+  replica_.SwapStore(draft);
+  failed_repairs_ = 0;
+  return true;
 }
 
 std::vector<SequenceRange> ReplicaDamage::Suspected() const {
@@ -114,6 +138,9 @@ void ReplicaDamage::ShowLoss() {
 }
 
 void ReplicaDamage::OnGroupOpened() {
+  // 0.3.0 does not record the group.
+  if (ReplicaRecord& head = replica_.store().head(); head.damaged && head.member.index > 0)
+    head.damaged_in = head.member.group;
   trusted_from_ = replica_.group().last_index();
   damaged_since_ = replica_.now();
   lacks_sound_leader_ = false;
@@ -132,7 +159,8 @@ void ReplicaDamage::OnNoOtherLeader(uint64_t since) {
   constexpr uint64_t kElectionsMs = 3000;
   pieces.Serve();  // a member that has lost its log hears of no leader
   if (!replica_.store().head().damaged || !replica_.has_other_voters()) return repair.End();
-  lacks_sound_leader_ |= replica_.now() >= std::max(damaged_since_, since) + kElectionsMs;
+  lacks_sound_leader_ |=
+      replica_.now() >= std::max({damaged_since_, since, stands_from_}) + kElectionsMs;
   replica_.FollowAt(replica_.now() + kRetryMs);
   // Its first commit brings all members to one entry, but may need one that waits for a copy.
   const raft::Group& group = replica_.group();

@@ -35,12 +35,17 @@ class ReplicaDamage : private ReplicaPart {
   void Note(const std::string& what);
   /// Returns false if no other member can help, and the message must be given up.
   bool Repairs(uint64_t sequence);
-  /// The same if the log has had to guess the subjects of lost messages. Nothing that was decided
-  /// since may reach the other replicas.
-  bool RepairsGuesses();
+  /// The same if a read has met a bad sector, or the log has had to guess the subjects of lost
+  /// messages. Nothing that was decided since may reach the other replicas.
+  bool RepairsBadBlock();
+  /// For a member that lacks the disk or the memory for a repair. If it was elected for one, it
+  /// steps down, and waits longer each time before it stands again.
+  void LeaveRepairToOthers();
 
   /// An empty store that is to replace the damaged one. Null: the disk has refused.
   std::unique_ptr<ReplicaStore> NewDraft();
+  /// Makes a complete one durable, and exchanges it for the damaged store. False: as above.
+  bool InstallDraft(std::unique_ptr<ReplicaStore>& draft);
   /// The sequences whose messages its log may have lost without a trace in the index.
   std::vector<store::SequenceRange> Suspected() const;
   /// Reports what `left` lacks, of which `lost` is known already, and enters it in `head`.
@@ -58,6 +63,8 @@ class ReplicaDamage : private ReplicaPart {
  private:
   uint64_t trusted_from_ = 0;
   uint64_t damaged_since_ = 0;
+  uint64_t stands_from_ = 0;
+  uint8_t failed_repairs_ = 0;
   bool lacks_sound_leader_ = false;
 };
 

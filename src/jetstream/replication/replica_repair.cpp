@@ -85,7 +85,7 @@ void ReplicaRepair::Ask() {
   if (*bytes == 0) {
     replica_.Report(base::LogLevel::kWarning,
                     "cannot be repaired now: the server is near its memory limit");
-    return RetryLater();
+    return replica_.damage.LeaveRepairToOthers();
   }
   pass_->request.bytes = std::min(*bytes / replicas, pass_->pace.bytes());
   pass_->request.token = strand_.random.Next() | 1U;
@@ -158,6 +158,7 @@ void ReplicaRepair::Finish() {
   store::LoadReport lost = pass_->lost;
   const bool lacks_others = found.messages + lost.lost_count < expected.messages;
   AddGaps(pass_->open, *pass_->draft->log(), lost);
+  const bool lacks_open = lost.lost_count > pass_->lost.lost_count;
   // Equal totals alone are no proof: a message that has returned may stand in for a lost one.
   const bool is_whole =
       found.messages == expected.messages && found.bytes == expected.bytes && lost.lost_count == 0;
@@ -168,21 +169,21 @@ void ReplicaRepair::Finish() {
     if (!missing.empty()) return Await(missing);
   }
   // Only now is it worth the risk that removed messages return.
-  if (lacks_others && pass_->has_declined && !pass_->rules.is_lenient) {
+  const bool tries_open = lacks_open && pass_->rules.leniency == Leniency::kNone;
+  if (pass_->has_declined && (tries_open || lacks_others)) {
     DropPass();
-    if (Begin()) pass_->rules.is_lenient = true;
+    if (Begin()) pass_->rules.leniency = tries_open ? Leniency::kOpen : Leniency::kListed;
     return replica_.Poke();
   }
   Install(is_whole ? std::nullopt : std::optional(std::move(lost))) ? End() : RetryLater();
 }
 
 // The retry of a message that is given up is no duplicate.
-bool ReplicaRepair::KeepIds(std::vector<uint64_t> lost) {
+bool ReplicaRepair::KeepIds(const std::vector<SequenceRange>& lost) {
   if (replica_.damage.MayBeOfEarlierGroup()) return true;
-  std::ranges::sort(lost);
   RecentIds kept;
   replica_.store().recent_ids().ForEach([&](const RecentIds::Id& id) {
-    if (!std::ranges::binary_search(lost, id.sequence)) kept.Add(id.text, id.sequence, id.time_ns);
+    if (!store::RangesHave(lost, id.sequence)) kept.Add(id.text, id.sequence, id.time_ns);
   });
   return pass_->draft->MergeIds(kept);
 }
@@ -211,16 +212,13 @@ bool ReplicaRepair::Install(std::optional<store::LoadReport> lost) {
   head.member.set_position(replica_.group().applied());
   head.damaged = false;
   const bool is_whole = !lost;
-  std::vector<uint64_t> given_up = lost ? lost->lost : std::vector<uint64_t>();
+  const auto given_up =
+      lost ? store::UnitedRanges(lost->lost_ranges) : std::vector<SequenceRange>();
   if (lost) replica_.damage.GiveUp(*draft.log(), *std::move(lost), head);
   const uint64_t last = head.totals.last_sequence;
-  StreamFiles* const files = draft.files();
-  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) &&
-                               KeepIds(std::move(given_up)) && draft.Save(true) &&
-                               (files == nullptr || files->Finish())))
+  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) && KeepIds(given_up)) ||
+      !replica_.damage.InstallDraft(pass_->draft))
     return false;
-  // If the old files stay, the next start removes them.
-  replica_.SwapStore(pass_->draft);
   if (is_whole) replica_.Report(base::LogLevel::kInfo, "is repaired");
   replica_.List();
   replica_.files.PlanCheckpoint();

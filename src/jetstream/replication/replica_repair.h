@@ -65,7 +65,7 @@ class ReplicaRepair : private ReplicaPart {
   bool HasAnswers();
   bool Merge();
   void Finish();
-  bool KeepIds(std::vector<uint64_t> lost);
+  bool KeepIds(const std::vector<SequenceRange>& lost);
   void Await(const Servers& servers);
   bool Install(std::optional<store::LoadReport> lost);
   void DropPass();

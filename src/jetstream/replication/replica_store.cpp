@@ -55,6 +55,8 @@ void ReplicaStore::SetRest(StreamRecord record) {
     context_.engine.offload->ExpectFolder(offload_.folder());
   }
   head_ = std::move(record.replica).value_or(ReplicaRecord());
+  if (head_.damaged) lost_at_load_ = store::RangesOf(head_.damaged_ranges);
+  head_.damaged_ranges.clear();
   consumers_.clear();
   changed_consumers_.reset();
   for (ConsumerRecord& consumer : std::exchange(head_.consumers, {})) {
@@ -73,6 +75,7 @@ StreamRecord ReplicaStore::Record() const {
     record.replica->consumers.push_back(consumer.Record());
   }
   record.replica->sources = positions_.Records();
+  if (head_.damaged) record.replica->damaged_ranges = store::BoundsOf(lost_at_load_);
   return record;
 }
 
@@ -112,8 +115,10 @@ bool ReplicaStore::Load() {
   if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
     report.AddLost(last + 1, written_.last_sequence - last);
   has_lost_synced_ = report.has_lost_inside && !report.unreadable;
-  lacks_end_ = store::RangesHave(report.lost_ranges, written_.last_sequence) && !report.unreadable;
-  lost_at_load_ = report.lost_ranges;
+  // Later writes hide the damage from the next load.
+  if (!head_.damaged) lost_at_load_.clear();
+  lost_at_load_.insert(lost_at_load_.end(), report.lost_ranges.begin(), report.lost_ranges.end());
+  lost_at_load_ = store::UnitedRanges(std::move(lost_at_load_));
   // A replica saves only committed ids, and its peers may give it the lost messages back.
   if (head_.member.voters.size() > 1) report.lost_ranges.clear();
   is_loaded_ = !report.unreadable && LoadIds(report);
@@ -237,7 +242,6 @@ void ReplicaStore::AppendStubs() {
 }
 
 void ReplicaStore::OnOperation(const Operation& operation) {
-  lacks_end_ = false;
   const auto* const append = std::get_if<op::Append>(&operation);
   if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
   if (append != nullptr && !append->message.headers.empty()) RememberId(append->message);
@@ -373,6 +377,7 @@ bool ReplicaStore::Save(bool twice) {
         : offload_.is_saved() ? files_->SaveOnce(record)
                               : files_->SaveBoth(record)))
     return false;
+  log_->ListLastBlock();
   offload_.OnSaved();
   unsaved_bytes_ = 0;
   base::ShrinkToFit(unwritten_);

@@ -78,14 +78,11 @@ class ReplicaStore final : private EntryReader {
   /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
   /// called then.
   bool is_loaded() const { return is_loaded_; }
-  /// Where the last Load() has missed messages.
+  /// Where the last Load() has missed messages, and any earlier one since it became damaged.
   const std::vector<store::SequenceRange>& lost_at_load() const { return lost_at_load_; }
   /// Whether some of them were synced, so that no crash explains it. Once for each load.
   /// REQUIRES: all entries that the files may have seen are applied.
-  bool TakeLostSynced() {
-    const bool lacked_end = std::exchange(lacks_end_, false);
-    return std::exchange(has_lost_synced_, false) || lacked_end;
-  }
+  bool TakeLostSynced() { return std::exchange(has_lost_synced_, false); }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }
   /// What was applied since the last Save().
@@ -206,8 +203,6 @@ class ReplicaStore final : private EntryReader {
   std::optional<StreamCache::Entry> cached_;
   std::vector<store::SequenceRange> lost_at_load_;
   bool has_lost_synced_ = false;
-  // The files end before the checkpoint, and no later operation can have removed that end.
-  bool lacks_end_ = false;
   bool is_loaded_ = true;
   bool has_erased_ = false;
   bool has_queues_ = false;      // a consumer has had a QueueRecord

@@ -220,6 +220,7 @@ struct ReplicaRecord {
   int64_t redeclared_ns = 0;  // see Assignment
   std::optional<LossRecord> loss = {};
   raft::GroupId damaged_in = 0;  // the group in which its files were last found to be damaged
+  std::vector<uint64_t> damaged_ranges = {};  // the bounds of what its loads have missed
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -235,6 +236,7 @@ struct ReplicaRecord {
     field.Optional("redeclared", self.redeclared_ns);
     field.Optional("loss", self.loss);
     field.Optional("damaged_in", self.damaged_in);
+    field.Optional("damaged_ranges", self.damaged_ranges);
   }
 };
 

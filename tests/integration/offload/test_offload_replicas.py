@@ -60,6 +60,20 @@ def test_the_next_leader_goes_on_and_a_deletion_empties_the_bucket(start, tmp_pa
     wait_for(lambda: not o.objects(tmp_path), "an empty bucket")
 
 
+def test_replicas_that_are_all_damaged_share_their_stubs(start):
+    cluster = start()
+    sent = o.offloaded_stream(cluster.app, 400, replicas=3)
+    wait_for_stubs(cluster.peers("S"))
+    for member in cluster.members:
+        member.end()
+    for member, index in zip(cluster.members, (0, 0, 2), strict=True):
+        sorted(member.store.glob("martlet/streams/*/*.log"))[index].unlink()
+    cluster.revive()
+    cluster.check_copies("S", sent)
+    assert all("is repaired" in member.log() for member in cluster.members)
+    assert "lost" not in cluster.app.info("S")["state"]
+
+
 def test_a_member_with_another_bucket_keeps_its_bodies(start, tmp_path_factory):
     cluster = start(o.block_for(tmp_path_factory.mktemp("other")))
     first, _, third = cluster.members

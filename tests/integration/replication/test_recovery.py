@@ -9,6 +9,7 @@ import pytest
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Member, flip_byte
 from roaming_client import error_code
+from upgrades import upgrade
 
 
 @pytest.mark.parametrize("storage", ["file", "memory"])
@@ -101,6 +102,34 @@ def test_replicas_that_are_all_damaged_give_up_only_what_none_has(new_cluster):
     del sent[40]
     cluster.check_copies("S", sent)
     assert cluster.app.info("S")["state"]["lost"]["msgs"] == [40]
+
+
+def test_damaged_replicas_wait_for_the_sound_one_through_an_upgrade(new_cluster):
+    cluster = new_cluster()
+    cluster.app.add_stream("S")
+    sent = cluster.app.fill("S", 20, size=100)
+    for sequence in (11, 12):
+        cluster.app.change("STREAM.MSG.DELETE.S", seq=sequence, no_erase=True)
+        del sent[sequence]
+    cluster.check_copies("S", sent)
+    sound, *damaged = cluster.members
+    for member in cluster.members:
+        member.end()
+    for member in damaged:
+        (block,) = member.store.glob("martlet/streams/*/*.log")
+        os.truncate(block, block.read_bytes().index(sent[19]))
+        member.start()
+
+    def waits():
+        return sum(member.log().count(f"has damaged messages, and waits for {sound}") for member in damaged)
+
+    before = wait_for(waits, "the repair waits")
+    for member in damaged:
+        upgrade(member)
+    wait_for(lambda: waits() > before, "the repair still waits")
+    cluster.revive()
+    cluster.check_copies("S", sent)
+    assert "lost" not in cluster.app.info("S")["state"]
 
 
 @pytest.mark.parametrize("end", [Member.end, Member.kill])

@@ -58,6 +58,7 @@ class DelayedDisk final : public Disk {
   }
   uint64_t FreeBytes() override { return At(".").FreeBytes(); }
   std::string error() const override { return disk_.error(); }
+  int error_number() const override { return disk_.error_number(); }
   // The shards of a test share a thread, so it is enough not to wait.
   bool Exclusively(const std::function<bool()>& change) override {
     is_exclusive_ = true;

@@ -30,10 +30,13 @@ class SimulatedDisk final : public Disk {
   void FailOnceAfter(int64_t calls) { once_at_ = calls_ + calls + 1; }
   /// Asked before each call of any kind, also those that only read. True makes it fail.
   using Fault = std::function<bool(const std::string& path)>;
-  void set_fault(Fault fault) { fault_ = std::move(fault); }
+  void set_fault(Fault fault, int error_number = 0) {
+    fault_ = std::move(fault);
+    error_number_ = error_number;
+  }
   void Heal() {
     calls_left_ = once_at_ = -1;
-    fault_ = nullptr;
+    set_fault(nullptr);
   }
   /// Files do not grow beyond so many bytes in all.
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
@@ -192,6 +195,7 @@ class SimulatedDisk final : public Disk {
     return capacity_ == UINT64_MAX ? capacity_ : capacity_ - std::min(capacity_, bytes());
   }
   std::string error() const override { return "simulated fault"; }
+  int error_number() const override { return error_number_; }
 
  private:
   static constexpr size_t kSectorBytes = 512;
@@ -285,6 +289,7 @@ class SimulatedDisk final : public Disk {
   uint64_t capacity_ = UINT64_MAX;
   bool opens_ = true;
   Fault fault_;
+  int error_number_ = 0;
   std::vector<std::string> background_;
 };
 

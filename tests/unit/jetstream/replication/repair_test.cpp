@@ -1,5 +1,6 @@
 // Streams whose replicas are all damaged.
 #include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -90,6 +91,23 @@ class Repair : public Scenario {
     for (const std::string& path : disk.Files()) {
       if (path.starts_with("raft/") && path.ends_with(".log")) disk.Remove(path);
     }
+  }
+  // One block has 20 messages, and then the marks of two removals.
+  void FillAndRemoveTwo(const std::string& replicas = "3") {
+    for (Server& server : world_.servers) server.settings.block_bytes = 1 << 20;
+    Create(R"("num_replicas":)" + replicas);
+    for (uint64_t sequence = 1; sequence <= 20; ++sequence) Publish(BodyOf(sequence));
+    for (const char* const request :
+         {R"({"no_erase":true,"seq":11})", R"({"no_erase":true,"seq":12})"})
+      ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", request).Has("success"));
+    world_.Pass(30'000);
+  }
+  // Two messages go and two return, so the totals stay the same.
+  static void KillAndCutTheLastTwo(Server& server) {
+    server.Kill(false);
+    size_t at = 0;
+    const std::string path = FileWith(server, 19, at);
+    server.disk->Truncate(path, at);
   }
   // Only the third server has message 60.
   void StartTwoThatLackTheLast() {
@@ -194,28 +212,84 @@ TEST_F(Repair, AMessageThatReturnsDoesNotStandInForALostOne) {
 }
 
 TEST_F(Repair, RemovedMessagesThatReturnHideNoLoss) {
-  for (Server& server : world_.servers) server.settings.block_bytes = 1 << 20;
-  for (const std::string replicas : {"3", "1"}) {
-    Create(R"("num_replicas":)" + replicas);
-    for (uint64_t sequence = 1; sequence <= 20; ++sequence) Publish(BodyOf(sequence));
-    for (const char* const request :
-         {R"({"no_erase":true,"seq":11})", R"({"no_erase":true,"seq":12})"})
-      ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", request).Has("success"));
-    world_.Pass(30'000);
-    for (Server& server : world_.servers) {
-      const bool has_replica = server.Find("S") != nullptr;
-      server.Kill(false);
-      if (size_t at = 0; has_replica) {
-        const std::string path = FileWith(server, 19, at);
-        server.disk->Truncate(path, at);
-      }
-    }
+  for (const char* const replicas : {"3", "1"}) {
+    FillAndRemoveTwo(replicas);
+    for (Server& server : world_.servers)
+      server.Find("S") != nullptr ? KillAndCutTheLastTwo(server) : server.Kill(false);
     ASSERT_TRUE(world_.StartAll());
     EXPECT_FALSE(Get(19));
     EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[19,20])"));
     ASSERT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
     world_.Pass(1000);
   }
+}
+
+TEST_F(Repair, AMessageAfterTheCheckpointHidesNoLoss) {
+  FillAndRemoveTwo();
+  ASSERT_EQ(Publish(BodyOf(21)), 21);
+  world_.Pass(500);
+  KillAndCutTheLastTwo(Follower());
+  ASSERT_TRUE(world_.StartAll());
+  ExpectNoLoss(19);
+}
+
+TEST_F(Repair, ARestartDoesNotEndTheWaitForAReplica) {
+  FillAndRemoveTwo();
+  world_.servers[2].Kill(false);
+  for (size_t index = 0; index < 2; ++index) KillAndCutTheLastTwo(world_.servers[index]);
+  for (int round = 0; round < 2; ++round) {
+    for (size_t index = 0; index < 2; ++index) world_.servers[index].Start();
+    world_.Pass(60'000);
+    ASSERT_EQ(world_.LeaderOf("S"), nullptr);
+    for (size_t index = 0; index < 2; ++index) Stop(world_.servers[index]);
+  }
+  for (Server& server : world_.servers) server.Start();
+  EXPECT_TRUE(Get(19) && Get(20));
+  ExpectNoLoss(18);
+}
+
+TEST_F(Repair, RemovedMessagesThatReturnDoNotDisplaceThoseOfAReplicaThatIsBehind) {
+  FillAndRemoveTwo();
+  world_.servers[2].Kill(false);
+  for (size_t index = 0; index < 2; ++index) KillAndCutTheLastTwo(world_.servers[index]);
+  RemoveRaftLog(2);
+  for (Server& server : world_.servers) server.Start();
+  EXPECT_TRUE(Get(19) && Get(20));
+  ExpectNoLoss(18);
+}
+
+TEST_F(Repair, ALeaderThatCannotWriteADraftLetsAnotherRepair) {
+  Fill();
+  for (Server& server : world_.servers) server.Kill(false);
+  for (size_t index = 0; index < 3; ++index) RemoveBlock(index, 5 + 20 * index);
+  Server* failing = nullptr;  // the first that is elected
+  for (Server& server : world_.servers) server.Start();
+  world_.Pass(2000);
+  for (Server& server : world_.servers) {
+    server.disk->set_fault([&](const std::string& path) {
+      if (!path.ends_with("unfinished")) return false;
+      if (failing == nullptr && server.Find("S")->group().is_leader()) failing = &server;
+      return failing == &server;
+    });
+  }
+  EXPECT_TRUE(Get(5) && Get(25) && Get(45));
+  EXPECT_NE(failing, nullptr);
+  for (Server& server : world_.servers) server.disk->Heal();
+  ExpectNoLoss();
+}
+
+TEST_F(Repair, ABadSectorIsDamageButALackOfDescriptorsIsNot) {
+  Fill();
+  Server& leader = Leader();
+  size_t at = 0;
+  const auto is_bad = [bad = FileWith(leader, 5, at)](const auto& path) { return path == bad; };
+  leader.disk->set_fault(is_bad, EMFILE);
+  EXPECT_TRUE(world_.Ask("$JS.API.STREAM.MSG.GET.S", R"({"seq":5})").Has("10051"));
+  EXPECT_THAT(world_.log, Not(HasSubstr("damaged")));
+  leader.disk->set_fault(is_bad, EIO);
+  EXPECT_TRUE(Get(5));
+  ASSERT_TRUE(world_.Await([&] { return world_.log.find("is repaired") != std::string::npos; }));
+  ExpectNoLoss();
 }
 
 TEST_F(Repair, RemovalsAfterTheCheckpointAreNoDamage) {
@@ -296,14 +370,14 @@ note::Piece PieceOf(const std::vector<uint64_t>& sequences, std::vector<uint64_t
 }
 
 TEST(PieceMerge, AReplicaThatIsBehindAddsOnlyWhatIsMissed) {
-  std::vector pieces = {PieceOf({1}, {4, 8}), PieceOf({2, 3, 4})};
+  std::vector pieces = {PieceOf({1}, {4, 8}), PieceOf({1, 2, 3, 4}, {5, 9})};
   pieces[0].unreadable = {2, 5};
   pieces[1].is_current = false;
   std::optional<MergedPiece> merged = MergePieces(pieces, {.sequences = {1, 9}});
   EXPECT_EQ(merged->messages, PieceOf({1, 2}).messages);
   EXPECT_EQ(merged->unreadable, std::vector<uint64_t>{5});
   EXPECT_TRUE(merged->has_declined);
-  merged = MergePieces(pieces, {.sequences = {1, 9}, .is_lenient = true});
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .leniency = Leniency::kListed});
   EXPECT_EQ(merged->messages, PieceOf({1, 2, 4}).messages);
   pieces[1].messages = "\xFF";
   EXPECT_FALSE(MergePieces(pieces, {.sequences = {1, 9}}));
@@ -314,7 +388,7 @@ TEST(PieceMerge, AGapWhereAReplicaHasNoDamageIsARemoval) {
   std::optional<MergedPiece> merged = MergePieces(pieces, {.sequences = {1, 9}});
   EXPECT_EQ(merged->messages, PieceOf({1, 3, 4, 5}).messages);
   EXPECT_EQ(merged->open, (std::vector<SequenceRange>{{6, 7}}));
-  merged = MergePieces(pieces, {.sequences = {1, 9}, .is_lenient = true});
+  merged = MergePieces(pieces, {.sequences = {1, 9}, .leniency = Leniency::kListed});
   EXPECT_EQ(merged->messages, PieceOf({1, 2, 3, 4, 5}).messages);
 }
 
