@@ -125,8 +125,9 @@ std::string UnknownPeersText(const Founding::Own& own) {
            "the cluster, since that may have streams. For a cluster of one, remove the routes";
   }
   return "this store is empty, and a server that the routes do not name may have streams. Start "
-         "the other servers: a new cluster needs three with JetStream and a server_name, or routes "
-         "that name all its servers. If no other server has streams, run '" +
+         "the other servers: a new cluster needs three with JetStream and a server_name and a "
+         "seed among them, or routes that name all its servers. If no other server has streams, "
+         "run '" +
          own.confirm_command + " --without-missing' and restart this server";
 }
 
