@@ -39,7 +39,7 @@ class BlockInventory {
   void Add(const Rows& rows);
   /// The same for one row that a power cut must not take.
   void AddDurably(uint64_t block, uint64_t last);
-  /// Before a block is rewritten. `last` is the last message that it keeps; 0: none.
+  /// Before a block is rewritten. `last` is a message that it keeps; 0: none.
   bool Lower(uint64_t block, uint64_t last);
   /// Before these blocks are removed.
   bool Withdraw(std::span<const uint64_t> blocks);

@@ -21,8 +21,7 @@ bool TakeMessage(std::string_view& records, uint64_t sequence, size_t bytes,
 }
 
 bool ReplaceFile(BlockFiles& files, const LogBlock& block, std::string_view records) {
-  return files.inventory().Lower(block.first, block.Previous(UINT64_MAX)) &&
-         files.Replace(block.first, records);
+  return block.LowerRow(files.inventory()) && files.Replace(block.first, records);
 }
 
 }  // namespace
@@ -67,6 +66,12 @@ uint64_t LogBlock::Previous(uint64_t up_to) const {
     if (entries[at].subject != 0) return first + entries[at].sequence;
   }
   return 0;
+}
+
+// A later message cannot stand in for the one in the row, because a replica's start may cut it off.
+bool LogBlock::LowerRow(BlockInventory& inventory) const {
+  const auto row = inventory.rows().find(first);
+  return inventory.Lower(first, row == inventory.rows().end() ? 0 : Previous(row->second));
 }
 
 uint64_t LogBlock::CountFrom(uint64_t from) const {

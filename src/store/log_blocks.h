@@ -94,6 +94,8 @@ struct LogBlock {
   uint64_t Next(uint64_t from) const;
   uint64_t Previous(uint64_t up_to) const;
   uint64_t CountFrom(uint64_t from) const;
+  /// Before its file is written anew without the removed messages. False: the disk says why.
+  bool LowerRow(BlockInventory& inventory) const;
   /// After its end was cut off. What those frames had saved is unknown, so the rest counts as
   /// without waste.
   void ForgetWaste() {

@@ -43,8 +43,7 @@ bool LogStubs::Fits(const Draft& draft) const {
 
 bool LogStubs::Install(const Draft& draft, uint64_t number) {
   LogBlock& block = *blocks_.Find(draft.block);
-  if (!log_.pager().PageIn(block) ||
-      !log_.files_->inventory().Lower(block.first, block.Previous(UINT64_MAX)) ||
+  if (!log_.pager().PageIn(block) || !block.LowerRow(log_.files_->inventory()) ||
       !log_.files_->InstallDraft(block.first, number, block.is_durable()))
     return false;
   std::erase_if(block.entries, [](const LogEntry& entry) { return entry.subject == 0; });

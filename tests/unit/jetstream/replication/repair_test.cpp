@@ -303,6 +303,17 @@ TEST_F(Repair, RemovalsAfterTheCheckpointAreNoDamage) {
   EXPECT_THAT(world_.log, Not(HasSubstr("damaged")));
 }
 
+TEST_F(Repair, TheErasureOfTheCheckpointsLastMessageIsNoDamage) {
+  FillAndRemoveTwo();
+  ASSERT_EQ(Publish(BodyOf(21)), 21);
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":20})").Has("success"));
+  world_.Pass(500);
+  for (Server& server : world_.servers) server.Kill(true);
+  ASSERT_TRUE(world_.StartAll());
+  ExpectNoLoss(18);
+  EXPECT_THAT(world_.log, Not(HasSubstr("damaged")));
+}
+
 TEST_F(Repair, TheIdsOfRemovedMessagesStay) {
   Fill(R"("num_replicas":3,"duplicate_window":3600000000000)");
   const auto put = [&] { return world_.Ask("s.a", "job", "NATS/1.0\r\nNats-Msg-Id: 1\r\n\r\n"); };
