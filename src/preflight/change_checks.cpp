@@ -55,6 +55,11 @@ void CheckChanges(const Options& running, const Options& next,
         "The server may not find the others: its file has none of its present routes.",
         "Set them back, or reload and ask again, which shows whether the new ones work.");
   }
+  if (is_clustered && next.cluster.tls.enabled != running.cluster.tls.enabled) {
+    add("other_routes",
+        "The server would not join the others: its file turns TLS on or off for routes.",
+        "Set it back, unless you change that on all servers.");
+  }
   if (!running.jetstream.enabled) return;
   if (!HaveOneStore(running, next)) {
     return add("other_store",
@@ -66,6 +71,10 @@ void CheckChanges(const Options& running, const Options& next,
     add("other_name",
         "The server would not return as the same member: its file has another server_name now.",
         "Set it back to " + running.server_name + ".");
+  }
+  if (is_clustered && next.jetstream.domain != running.jetstream.domain) {
+    add("other_name", "The server would return in another JetStream domain.",
+        "Set it back, unless you change the domain on all servers.");
   }
   const std::set<std::string> kept = AccountsWithJetStream(next);
   for (const std::string& account : AccountsWithJetStream(running)) {

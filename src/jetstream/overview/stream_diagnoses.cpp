@@ -227,7 +227,9 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
 std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
   if (stream.is_replica) {
     return "A replica catches up by itself once a majority of the stream's servers is there, and "
-           "its account has JetStream. If all replicas are damaged, start all its servers.";
+           "its account has JetStream. If all replicas are damaged, start all its servers. If all "
+           "are up and most have lost their files, send $JS.API.STREAM.RESCUE." +
+           stream.name + " in its account, which gives up the messages that only those files had.";
   }
   if (stream.id.empty()) return "Make store_dir/martlet/streams readable; the server retries.";
   const std::string set_aside =
@@ -245,7 +247,9 @@ void DiagnoseOwn(const Report& report, bool is_member, std::vector<metrics::Diag
   if (!report.meta_error.empty()) {
     out.push_back({"meta_group", Severity::kError, report.meta_error + ".",
                    "If this lasts, check the disk, and that a majority of the servers is running "
-                   "and connected."});
+                   "and connected. If all are up and most have lost their record of the cluster, "
+                   "send $JS.API.META.RESCUE in the system account, which gives up the changes "
+                   "that only those servers knew."});
   }
   for (size_t i = 0; i < std::min(report.offline.size(), kNamedMax); ++i) {
     const OfflineStream& stream = report.offline[i];

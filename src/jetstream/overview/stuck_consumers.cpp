@@ -30,7 +30,8 @@ metrics::Diagnosis DiagnoseLoss(const Account& account, const Stream& stream) {
           "Up to " + std::to_string(stream.storage().damage().lost_count) + " messages of stream " +
               stream.name() + " of account " + account.name() +
               " were damaged, or were being written in a crash. Its info lists them as lost.",
-          "Check the disk. If they had been acknowledged, publish them again.",
+          "Check the disk, and publish again those that you still need. The list can also have "
+          "messages that were consumed or deleted.",
           account.name(),
           stream.name()};
 }

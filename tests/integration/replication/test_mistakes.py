@@ -8,6 +8,7 @@ import pytest
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import accounts
 from roaming_client import RoamingClient
+from tls_pki import Cert, pair
 
 
 def kinds(member):
@@ -58,6 +59,8 @@ def test_can_stop_notices_a_file_with_which_a_member_would_not_return(new_cluste
     for right, wrong, words in (("server_name: n3", "server_name: n4", "Set it back to n3"),
                                 ("server_name: n3", "", "another server_name"),
                                 ("name: C", "name: D", "another cluster name"),
+                                ("name: C", f"name: C, tls {{ {pair(Cert())} }}", "turns TLS on or off"),
+                                ("max_mem:", "domain: other, max_mem:", "another JetStream domain"),
                                 ("nats://127.0.0.1", "nats://127.0.0.2", "none of its present routes")):
         last.configure(last.base.replace(right, wrong) + accounts())
         status, output = can_stop(martlet, last)
