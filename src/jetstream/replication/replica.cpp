@@ -226,7 +226,7 @@ void Replica::ApplyCommitted() {
     const uint64_t config_version = store_->head().config_version;
     if (!store_->Apply(std::move(entry), is_own, group_->TakePayloadFile())) {
       is_malformed_ = true;
-      Report(base::LogLevel::kError, Unfitness());
+      Report(base::LogLevel::kError, "has an entry that this release cannot read");
     }
     if (!store_->is_loaded()) files.NoteDisk(false);
     if (store_->head().config_version != config_version) List();

@@ -72,7 +72,7 @@ bool ReplicaFiles::NoteDisk(bool done) {
   if (!done) save_at_ = replica_.now() + kRetryMs;
   if (done != had_failed) return done;
   done ? replica_.Report(base::LogLevel::kInfo, "can use its files again")
-       : replica_.Report(base::LogLevel::kError, replica_.Unfitness());
+       : replica_.Report(base::LogLevel::kError, "cannot use its files: " + disk_failure_);
   replica_.Poke();
   return done;
 }

@@ -151,8 +151,8 @@ class ReplicaSync {
       return Rejoin(replica);
     }
     if (!replica.group().failure().empty()) {
-      cluster_.syncs().ReportOnce(key_,
-                                  "JetStream stream '" + key_.Label() + "' " + replica.Unfitness());
+      cluster_.syncs().ReportOnce(key_, "JetStream stream '" + key_.Label() +
+                                            "' has lost its log: " + replica.group().failure());
       cluster_.notes().SendToMetaLeader(note::Lost{key_, peer_->member, true});
       return Synced::kLater;
     }
