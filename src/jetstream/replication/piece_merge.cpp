@@ -31,7 +31,7 @@ class PieceOffers final : public EntryReader {
   bool Add(const note::Piece& piece) {
     is_current_ = piece.is_current;
     suspected_.push_back(store::RangesOf(piece.suspected));
-    if (is_current_) open_ = store::CommonRanges(open_, suspected_.back());
+    open_ = store::CommonRanges(open_, suspected_.back());
     for (const uint64_t sequence : piece.unreadable) List(sequence);
     return Read(piece.messages);
   }
@@ -78,7 +78,9 @@ std::optional<MergedPiece> MergePieces(std::span<const note::Piece> pieces,
     if (is_removed && !offer.is_listed) continue;
     const Leniency needed = is_removed        ? Leniency::kListed
                             : offer.is_listed ? Leniency::kNone
-                                              : Leniency::kOpen;
+                                              : Leniency::kUnlisted;
+    if (!offer.is_listed)
+      merged.unlisted = {merged.unlisted ? merged.unlisted->first : sequence, sequence};
     if (rules.leniency < needed) {
       merged.has_declined = true;
     } else if (!offer.message) {

@@ -20,8 +20,8 @@ using store::SequenceRange;
 /// What is taken although it may have been removed. Each includes the one before.
 enum class Leniency : uint8_t {
   kNone,
-  kOpen,    // in open ranges, what a replica has that is behind
-  kListed,  // all that a current replica lists, since another may not have noticed its damage
+  kUnlisted,  // what a replica has that is behind, where all current ones are damaged
+  kListed,    // all that a current replica lists, since another may not have noticed its damage
 };
 
 struct MergeRules {
@@ -34,8 +34,9 @@ struct MergedPiece {
   uint64_t last = 0;                 // the last sequence that all pieces cover
   std::string messages;              // as in an entry
   std::vector<uint64_t> unreadable;  // they exist, and no piece has them
-  std::vector<SequenceRange> open;   // where every current replica may have lost messages
-  bool has_declined = false;         // a message that more leniency would let in
+  std::vector<SequenceRange> open;   // where no replica can tell a lost message from a removed one
+  std::optional<SequenceRange> unlisted;  // around those that only replicas have which are behind
+  bool has_declined = false;              // a message that more leniency would let in
 };
 
 /// A message exists if a current piece lists it, unless another one lacks it where that has no

@@ -147,6 +147,8 @@ bool ReplicaRepair::Merge() {
     const bool adjoins = !pass.open.empty() && pass.open.back().last + 1 == range.first;
     (adjoins ? pass.open.back() : pass.open.emplace_back(range)).last = range.last;
   }
+  if (merged->unlisted)
+    pass.unlisted = {pass.unlisted.value_or(*merged->unlisted).first, merged->unlisted->last};
   pass.has_declined |= merged->has_declined;
   pass.request.next = merged->last + 1;
   return pass.draft->AddCopied(merged->messages) && replica_.files.NoteDisk(pass.draft->Write());
@@ -158,10 +160,10 @@ void ReplicaRepair::Finish() {
   store::LoadReport lost = pass_->lost;
   const bool lacks_others = found.messages + lost.lost_count < expected.messages;
   AddGaps(pass_->open, *pass_->draft->log(), lost);
-  const bool lacks_open = lost.lost_count > pass_->lost.lost_count;
+  const bool lacks_unlisted = pass_->unlisted && pass_->rules.leniency == Leniency::kNone;
   // Equal totals alone are no proof: a message that has returned may stand in for a lost one.
-  const bool is_whole =
-      found.messages == expected.messages && found.bytes == expected.bytes && lost.lost_count == 0;
+  const bool is_whole = found.messages == expected.messages && found.bytes == expected.bytes &&
+                        lost.lost_count == 0 && !lacks_unlisted;
   if (!is_whole) {
     Servers missing = Required();
     std::erase_if(missing, [&](ServerId server) { return pass_->asked.contains(server); });
@@ -169,10 +171,9 @@ void ReplicaRepair::Finish() {
     if (!missing.empty()) return Await(missing);
   }
   // Only now is it worth the risk that removed messages return.
-  const bool tries_open = lacks_open && pass_->rules.leniency == Leniency::kNone;
-  if (pass_->has_declined && (tries_open || lacks_others)) {
+  if (lacks_unlisted || (pass_->has_declined && lacks_others)) {
     DropPass();
-    if (Begin()) pass_->rules.leniency = tries_open ? Leniency::kOpen : Leniency::kListed;
+    if (Begin()) pass_->rules.leniency = lacks_unlisted ? Leniency::kUnlisted : Leniency::kListed;
     return replica_.Poke();
   }
   Install(is_whole ? std::nullopt : std::optional(std::move(lost))) ? End() : RetryLater();
@@ -219,6 +220,13 @@ bool ReplicaRepair::Install(std::optional<store::LoadReport> lost) {
   if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) && KeepIds(given_up)) ||
       !replica_.damage.InstallDraft(pass_->draft))
     return false;
+  if (!is_whole && pass_->unlisted) {
+    replica_.Report(base::LogLevel::kError, "has messages from " +
+                                                std::to_string(pass_->unlisted->first) + " to " +
+                                                std::to_string(pass_->unlisted->last) +
+                                                " only from a replica that was behind. Those that "
+                                                "were deleted in its absence are back");
+  }
   if (is_whole) replica_.Report(base::LogLevel::kInfo, "is repaired");
   replica_.List();
   replica_.files.PlanCheckpoint();

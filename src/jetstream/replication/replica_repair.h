@@ -47,6 +47,7 @@ class ReplicaRepair : private ReplicaPart {
     MergeRules rules;
     store::LoadReport lost;           // messages that are known to exist
     std::vector<SequenceRange> open;  // see MergedPiece
+    std::optional<SequenceRange> unlisted;
     bool has_declined = false;
     CopyPace pace;
     note::PieceRequest request;  // without a token, none is under way

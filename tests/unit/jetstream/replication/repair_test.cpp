@@ -258,6 +258,15 @@ TEST_F(Repair, RemovedMessagesThatReturnDoNotDisplaceThoseOfAReplicaThatIsBehind
   ExpectNoLoss(18);
 }
 
+TEST_F(Repair, ARemovalThatAReplicaKnowsWhichIsBehindIsNoLoss) {
+  FillAndRemoveTwo();
+  StopAll();
+  for (size_t index = 0; index < 2; ++index) RemoveBlock(index, 1);
+  RemoveRaftLog(2);
+  for (Server& server : world_.servers) server.Start();
+  ExpectNoLoss(18);
+}
+
 TEST_F(Repair, ALeaderThatCannotWriteADraftLetsAnotherRepair) {
   Fill();
   for (Server& server : world_.servers) server.Kill(false);
