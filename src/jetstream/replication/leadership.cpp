@@ -47,6 +47,8 @@ void Leadership::TryToBegin() {
   if (!replica_.store().has_expected_totals())
     replica_.damage.Note("differs from what its group has committed");
   if (!replica_.Unfitness().empty() || replica_.watch.is_stuck() || MayBeSuperseded()) return;
+  if (replica_.store().head().damaged && !replica_.files.NoteDisk(replica_.store().ForgetLostIds()))
+    return;
   CHECK(!replica_.leads() && pipeline_ == nullptr);
   CHECK(!replica_.store().has_uncommitted());  // of an earlier term
   const uint64_t term = replica_.group().term();

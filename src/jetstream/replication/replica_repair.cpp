@@ -183,9 +183,7 @@ void ReplicaRepair::Finish() {
 bool ReplicaRepair::KeepIds(const std::vector<SequenceRange>& lost) {
   if (replica_.damage.MayBeOfEarlierGroup()) return true;
   RecentIds kept;
-  replica_.store().recent_ids().ForEach([&](const RecentIds::Id& id) {
-    if (!store::RangesHave(lost, id.sequence)) kept.Add(id.text, id.sequence, id.time_ns);
-  });
+  replica_.store().CopyIdsOutside(lost, kept);
   return pass_->draft->MergeIds(kept);
 }
 

@@ -119,22 +119,43 @@ bool ReplicaStore::Load() {
   if (!head_.damaged) lost_at_load_.clear();
   lost_at_load_.insert(lost_at_load_.end(), report.lost_ranges.begin(), report.lost_ranges.end());
   lost_at_load_ = store::UnitedRanges(std::move(lost_at_load_));
-  // A replica saves only committed ids, and its peers may give it the lost messages back.
-  if (head_.member.voters.size() > 1) report.lost_ranges.clear();
-  is_loaded_ = !report.unreadable && LoadIds(report);
+  loaded_last_ = log_->state().last_sequence;
+  is_loaded_ = !report.unreadable && LoadIds();
   return is_loaded_ && ApplyUnwritten();
 }
 
-bool ReplicaStore::LoadIds(const store::LoadReport& damage) {
+// Those of missing messages stay, since later entries may have removed these, or a peer has them.
+bool ReplicaStore::LoadIds() {
   if (id_files_ != nullptr) return true;
   auto files = std::make_unique<IdFiles>(context_, *files_);
   RecentIds saved;
-  if (!files->Load(written_.last_sequence, damage, OldIdsNs(),
+  if (!files->Load(written_.last_sequence, {}, OldIdsNs(),
                    recent_ids_.empty() ? &saved : nullptr) ||
       !MergeIds(saved))
     return false;
   id_files_ = std::move(files);
   return true;
+}
+
+bool ReplicaStore::ForgetLostIds() {
+  if (lost_at_load_.empty()) return true;
+  auto files = std::make_unique<IdFiles>(context_, *files_);
+  RecentIds saved;
+  if (!files->Load(head_.totals.last_sequence, {.lost_ranges = lost_at_load_}, OldIdsNs(), &saved))
+    return false;
+  id_files_ = std::move(files);
+  RecentIds kept;
+  CopyIdsOutside(lost_at_load_, kept);
+  (void)recent_ids_.TakeChunks();
+  recent_ids_.AddChunks(kept.TakeChunks());
+  return true;
+}
+
+void ReplicaStore::CopyIdsOutside(const std::vector<store::SequenceRange>& ranges,
+                                  RecentIds& kept) const {
+  recent_ids_.ForEach([&](const RecentIds::Id& id) {
+    if (!store::RangesHave(ranges, id.sequence)) kept.Add(id.text, id.sequence, id.time_ns);
+  });
 }
 
 // Damage and earlier releases leave gaps in them. IdRecall finds the ids before the first.
@@ -144,7 +165,9 @@ bool ReplicaStore::MergeIds(const RecentIds& others) {
                                  (recent_ids_.empty() ? others : recent_ids_).oldest().sequence);
   const store::ReadCheck reads(*log_);
   RecentIds all;
-  RecallIds(context_, *log_, from, log_->state().last_sequence + 1, others, all);
+  // A compressed block may reach beyond the checkpoint. Only the entries have all ids from there
+  // on.
+  RecallIds(context_, *log_, from, head_.totals.last_sequence + 1, others, all);
   if (reads.failed()) return false;
   (void)recent_ids_.TakeChunks();
   recent_ids_.AddChunks(all.TakeChunks());
@@ -449,6 +472,11 @@ void ReplicaStore::RebuildInMemory() {
 }
 
 bool ReplicaStore::AddCopied(std::string_view messages) {
+  // The copy goes on behind a block that reaches beyond the checkpoint, in the place of the
+  // entries.
+  const uint64_t known =
+      std::max(head_.totals.last_sequence, recent_ids_.empty() ? 0 : recent_ids_.newest().sequence);
+  RecallIds(context_, *log_, known + 1, std::exchange(loaded_last_, 0) + 1, {}, recent_ids_);
   adds_copied_ = true;
   const bool is_valid = ApplyPart(messages, Part::kLog);
   adds_copied_ = false;

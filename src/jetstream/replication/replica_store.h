@@ -74,6 +74,9 @@ class ReplicaStore final : private EntryReader {
   void TakeIds(RecentIds& ids, std::unique_ptr<IdFiles> files);
   /// Adds those of messages that it lacks. False: a read has failed.
   bool MergeIds(const RecentIds& others);
+  void CopyIdsOutside(const std::vector<store::SequenceRange>& ranges, RecentIds& kept) const;
+  /// Before it gives up what is lost_at_load(), whose retries are no duplicates.
+  bool ForgetLostIds();
   void RemoveOldIds();
   /// False after a failed Load() or RollBack(), or a failed read in Apply(). Only Load() may be
   /// called then.
@@ -178,7 +181,7 @@ class ReplicaStore final : private EntryReader {
   size_t WriteBytes() const;
   bool RaiseFormat();
   int64_t OldIdsNs() const { return After(context_.now(), -config_.duplicate_window_ns); }
-  bool LoadIds(const store::LoadReport& damage);
+  bool LoadIds();
   bool SaveIds();
   void RememberId(const store::StoredMessage& message);
   void AppendStubs();
@@ -202,6 +205,7 @@ class ReplicaStore final : private EntryReader {
   std::shared_ptr<store::MessageLog> log_;
   std::optional<StreamCache::Entry> cached_;
   std::vector<store::SequenceRange> lost_at_load_;
+  uint64_t loaded_last_ = 0;  // the sequence at which the files ended, until a copy goes on there
   bool has_lost_synced_ = false;
   bool is_loaded_ = true;
   bool has_erased_ = false;

@@ -42,6 +42,19 @@ TEST_F(RemovedIds, OutlastAPowerCutAndAStopOfAllServers) {
   ExpectEachLeaderKnows(40);
 }
 
+TEST_F(RemovedIds, OutlastAKillWhenACompressedBlockReachesBeyondTheCheckpoint) {
+  for (Server& server : world_.servers) server.settings.block_bytes = 16 << 10;
+  Create(R"("num_replicas":3,"compression":"s2","duplicate_window":3600000000000)");
+  Fill(1, 5);
+  world_.Pass(30'000);  // a checkpoint
+  Fill(6, 10);
+  for (int count = 0; count < 3; ++count) Publish(std::string(10'000, 'x'));
+  ASSERT_TRUE(world_.Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":7})").Has("success"));
+  world_.Pass(500);
+  for (Server& server : world_.servers) server.Kill(true);
+  ExpectEachLeaderKnows(10);
+}
+
 TEST_F(RemovedIds, ComeWithACopy) {
   for (const std::string storage : {"file", "memory"}) {
     Create(R"("max_msgs":2,"duplicate_window":3600000000000,"storage":")" + storage + "\"");

@@ -380,6 +380,27 @@ TEST_F(Repair, TheOnlyReplicaNamesWhatItHasLost) {
   EXPECT_THAT(Info(), HasSubstr(R"("lost":{"msgs":[58])"));
 }
 
+TEST_F(Repair, TheOnlyReplicaForgetsTheIdOfALostMessageButNotOfARemovedOne) {
+  Fill(R"("num_replicas":1,"max_msgs":5,"duplicate_window":3600000000000)");
+  const auto put = [&](uint64_t id) {
+    return world_.Ask("s.a", BodyOf(id),
+                      "NATS/1.0\r\nNats-Msg-Id: " + std::to_string(id) + "\r\n\r\n");
+  };
+  Server& holder = Leader();
+  ASSERT_EQ(put(1000).Number("seq"), kCount + 1);
+  world_.Pass(30'000);
+  // The block in which the checkpoint ends goes before the next one.
+  for (uint64_t count = 0; count < 150; ++count) Publish(BodyOf(count));
+  holder.Kill(true);
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_TRUE(put(1000).Has("duplicate"));
+  ASSERT_TRUE(put(2000).Has("seq"));
+  Stop(holder);
+  Spoil(IndexOf(holder), 2000);
+  ASSERT_TRUE(world_.StartAll());
+  EXPECT_EQ(put(2000).Number("seq"), kCount + 153);
+}
+
 note::Piece PieceOf(const std::vector<uint64_t>& sequences, std::vector<uint64_t> suspected = {}) {
   EntryWriter messages;
   for (const uint64_t sequence : sequences) messages.Add(op::Append{{sequence, 1, "s", "", "x"}});
