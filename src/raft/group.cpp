@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "raft/node.h"
 #include "raft/shared_log.h"
+#include "raft/simulator_hook.h"
 
 namespace martlet::raft {
 namespace {
@@ -53,6 +55,7 @@ void Group::Begin() {
     return Fail("its log does not continue its checkpoint");
   }
   log_->StartAt(applied_);
+  ShowStep(MemberStep::kOpened, *this, *log_);
   StartCore();
   timers_.Wake();
   Settle();
@@ -180,6 +183,7 @@ std::shared_ptr<const Entry> Group::Next() {
   CHECK(entry->index == applied_.index + 1);
   log_->applied = applied_.index = entry->index;
   applied_.term = entry->term;
+  ShowStep(MemberStep::kApplied, *this, *log_);
   if (entry->kind == Entry::Kind::kMembers) {
     ApplyChange(*entry);
     Settle();
@@ -212,6 +216,7 @@ void Group::ApplyChange(const Entry& entry) {
   const MemberChange change = *MemberChange::Parse(entry.data);
   if (!change.ApplyTo(applied_.members)) return;
   timers_.Wake();
+  base::RareState("members change");
   if (!IsVoter() && status_.role != CoreStatus::Role::kFollower && Follows(Rule::kRemovedLeader)) {
     // This spares the others their timeout, if the successor has every entry.
     HandOver();
@@ -248,6 +253,7 @@ void Group::Install(const Position& position) {
   if (Contradicts(*log_, position)) return Fail("a copy contradicts its log");
   if (position.index == applied_.index) return Checkpointed(position);
   const MemberId known_leader = is_leader() || position.term > term() ? 0 : leader();
+  base::RareState("a copy is installed");
   applied_ = position;
   log_->StartAt(position);
   Checkpointed(position);
@@ -340,6 +346,7 @@ bool Group::Run(CoreCommand command, const std::vector<EntryPtr>& offered) {
     others_.ForgetProgress();
   }
   Store(outcome, offered);
+  ShowStep(MemberStep::kRan, *this, *log_);
   confirmed_read_ = std::max(confirmed_read_, outcome.read);
   for (size_t i = 0; i < outcome.peer_count; ++i) {
     if (Other* other = others_.Find(outcome.peers[i].id)) {
@@ -358,6 +365,7 @@ void Group::Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offer
   CHECK(term() > log.term || log.vote == 0 || log.vote == status_.vote);
   if (outcome.added > 0) {
     CHECK(outcome.first_added > log.commit);
+    if (outcome.first_added <= last_index()) base::RareState("entries are replaced");
     log.CutAt(outcome.first_added);
     core_persisted_ = std::min(core_persisted_, log.persisted);
     for (const EntryPtr& entry : offered) {

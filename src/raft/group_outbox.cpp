@@ -5,6 +5,7 @@
 
 #include "raft/group.h"
 #include "raft/node.h"
+#include "raft/simulator_hook.h"
 
 namespace martlet::raft {
 namespace {
@@ -18,6 +19,7 @@ Message GroupOutbox::MessageTo(MemberId to, MessageKind kind) const {
 }
 
 void GroupOutbox::Emit(const PlainMessage& plain) {
+  ShowStep(MemberStep::kDecided, group_, *group_.log_, &plain);
   Message message{group_.id(), plain};
   message.entries.reserve(plain.count);
   for (uint64_t i = 1; i <= plain.count; ++i) {
@@ -43,6 +45,7 @@ void GroupOutbox::Send(Message message) {
   message.mark =
       IsOfLeader(message.plain.kind) ? group_.kept_.matched_by_all() : group_.log_->durable_commit;
   message.unfit = !group_.IsFit();
+  ShowStep(MemberStep::kSent, group_, *group_.log_, &message.plain);
   group_.node_.Post(std::move(message));
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "store/block_image.h"
 #include "store/record.h"
 
@@ -369,6 +370,7 @@ bool LogCommitter::TidyUp() {
   while (!sparse_.empty()) {
     LogBlock* const block = find_full(sparse_.extract(sparse_.begin()).value());
     if (block == nullptr || !index_.pager().PageIn(*block)) continue;
+    base::RareState("a block is compacted");
     blocks_.Compact(*block);
     indexer_->OnRewritten(*block);
     if (block->packed && std::find(full_.begin(), full_.end(), block->first) == full_.end()) {

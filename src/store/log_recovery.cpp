@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/shrink.h"
+#include "base/simulator_hooks.h"
 #include "store/block_summary.h"
 #include "store/frame.h"
 #include "store/record.h"
@@ -204,6 +205,7 @@ bool LogRecovery::LoadRow(uint64_t first, bool is_last, SectionLoader& sections)
   std::optional<BlockRow> row = sections.TakeRow(first);
   if (!row) row = BlockRow::Read(text);
   if (!row) return false;
+  base::RareState("a cold block is loaded");
   index_.AddCold(AddLoaded(first), *std::move(row));
   found_.torn.reset();  // it was written after a sync
   // The row ends at the last message that is left, and a read finds what the file has lost.

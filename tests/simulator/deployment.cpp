@@ -27,6 +27,9 @@ std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size
     members.push_back(&deployment.nodes.emplace_back(absl::StrCat(name, number)));
   const int pool_size = chance.Pick({3, 3, 1, -1});
   const char* const compression = chance.OneIn(8) ? "s2_fast" : "off";
+  Node* const seed =
+      members[chance.Bits() % std::min<size_t>(members.size(), 3)];  // with JetStream
+  const std::string routes = Urls(chance.OneIn(4) ? std::vector{seed} : members, 6222);
   for (Node* const node : members) {
     deployment.all.push_back(node);
     node->config = absl::Substitute(
@@ -35,7 +38,7 @@ std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size
     if (size == 1) continue;
     node->config += absl::Substitute(
         "cluster {name: $0, listen: \"$1:6222\", routes: $2, pool_size: $3, compression: $4}\n",
-        name, node->host.Address(), Urls(members, 6222), pool_size, compression);
+        name, node->host.Address(), routes, pool_size, compression);
   }
   return members;
 }

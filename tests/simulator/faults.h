@@ -5,9 +5,6 @@
 
 namespace martlet::simulator {
 
-/// Retransmissions, redials, elections and the clients' timeouts may follow each other.
-inline constexpr Time kRecoveryTime = 20 * kSecond;
-
 /// Returns when the last fault has ended.
 void InjectFaults(World& world, Chance& chance);
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "inside/rare_states.h"
 #include "os/trace.h"
 #include "run.h"
 #include "workloads/workloads.h"
@@ -26,10 +27,12 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
   --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk, dashboard,
-                   names or failover
+                   names, failover, offload, model, counter, schedules or rights
   --operator       operator mode, which every fifth seed has anyway
   --supercluster   one JetStream in several regions, which every seventh seed has anyway
   --ignore-syncs   disks lie, which the checks must notice
+  --first-failure  begin no seed after one has failed
+  --states         count the seeds that reach each rare state, and fail if one has none
   --trace          print the plan, faults, logs and answers
   --traffic        also print all bytes
 )";
@@ -38,6 +41,8 @@ struct Arguments {
   RunOptions run;
   uint64_t seeds = 1;
   uint64_t seconds = UINT64_MAX;
+  uint64_t failures_max = UINT64_MAX;
+  bool counts_states = false;
   Detail detail = Detail::kNone;
 };
 
@@ -64,6 +69,10 @@ bool ReadArguments(char** words, Arguments& arguments) {
     const std::string_view name = *words++;
     if (name == "--trace" || name == "--traffic") {
       arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
+    } else if (name == "--first-failure") {
+      arguments.failures_max = 1;
+    } else if (name == "--states") {
+      arguments.counts_states = true;
     } else if (name == "--operator") {
       arguments.run.uses_jwts = true;
     } else if (name == "--supercluster") {
@@ -106,6 +115,16 @@ bool Passes(const Arguments& arguments, Outcome& outcome) {
   return status == 0;
 }
 
+using StateCounts = std::array<uint64_t, kRareStates.size()>;
+
+// Returns whether all were reached.
+bool PrintStates(const StateCounts& counts) {
+  for (size_t at = 0; at < counts.size(); ++at)
+    std::fprintf(stdout, "%6" PRIu64 " seeds: %s\n", counts[at],
+                 std::string(kRareStates[at]).c_str());
+  return std::ranges::count(counts, 0) == 0;
+}
+
 }  // namespace
 
 // The linker gives it the place of the server's main().
@@ -126,12 +145,18 @@ int Main(int /*argc*/, char** argv) {
   const uint64_t began = RealSeconds();
   uint64_t done = 0;
   uint64_t failed = 0;
-  for (; done < arguments.seeds && RealSeconds() - began < arguments.seconds;
-       ++done, ++arguments.run.seed)
-    failed += !Passes(arguments, *static_cast<Outcome*>(shared));
+  StateCounts counts = {};
+  for (; done < arguments.seeds && failed < arguments.failures_max &&
+         RealSeconds() - began < arguments.seconds;
+       ++done, ++arguments.run.seed) {
+    Outcome& outcome = *static_cast<Outcome*>(shared);
+    failed += !Passes(arguments, outcome);
+    for (size_t at = 0; at < counts.size(); ++at) counts[at] += outcome.reached[at];
+  }
+  const bool has_all_states = !arguments.counts_states || PrintStates(counts);
   std::fprintf(stdout, "%" PRIu64 " of %" PRIu64 " seeds failed, in %" PRIu64 " s\n", failed, done,
                RealSeconds() - began);
-  return failed == 0 ? 0 : 1;
+  return failed == 0 && has_all_states ? 0 : 1;
 }
 
 }  // namespace martlet::simulator

@@ -20,9 +20,12 @@ simulator_os = static_library('simulator_os', simulator_libc,
   'os/trace.cpp',
   dependencies: [precompiled_dep, fiber_dep], override_options: warm_options + one_block)
 
-simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'faults.cpp', 'main.cpp', 'node.cpp', 'run.cpp',
+simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'excuses.cpp', 'faults.cpp', 'main.cpp',
+  'node.cpp', 'run.cpp',
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
-  'workloads/failover.cpp', 'workloads/offload.cpp',
+  'inside/raft_history.cpp', 'inside/rare_states.cpp', 'inside/replica_check.cpp', 'inside/sizes.cpp',
+  'model/consumer_model.cpp', 'model/modelled_stream.cpp', 'model/stream_model.cpp',
+  'workloads/computed.cpp', 'workloads/model.cpp', 'workloads/rights.cpp', 'workloads/failover.cpp', 'workloads/offload.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/names.cpp', 'workloads/pub_sub.cpp',
   'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stream.cpp',
@@ -39,3 +42,7 @@ foreach part : ['1/6', '2/6', '3/6', '4/6', '5/6', '6/6']
     args: [pytest, files('test_simulator.py'), '--simulator', simulator, '--part', part],
     suite: ['integration', 'always'])
 endforeach
+
+test('long-simulator', simulator, args: ['--seeds', '1000000', '--seconds', '3600', '--states'],
+  suite: 'long', timeout: 4000)
+test('long-planted-faults', python3, args: [pytest, files('test_planted_faults.py')], suite: 'long', timeout: 14400)

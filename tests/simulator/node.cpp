@@ -4,6 +4,7 @@
 
 #include <absl/strings/match.h>
 
+#include "excuses.h"
 #include "ops/upgrade_request.h"
 #include "os/trace.h"
 
@@ -37,7 +38,11 @@ void Node::OnLog(const std::string& line) {
   Trace(host.name, line);
   if (absl::StrContains(line, "[FTL]") || absl::StrContains(line, "Failed to reload"))
     Fail("a server fails", host.name + " " + line);
+  is_ready_ |= absl::StrContains(line, "Server is ready");
+  has_dropped_ids |= host.disk.is_full && absl::StrContains(line, "no room for the message ids");
   const bool has_failed = absl::StrContains(line, "[ERR] Upgrade");
+  if (absl::StrContains(line, "[ERR]") && !has_failed && !IsLogLineExcused(host, line))
+    Fail("no fault explains an error", host.name + " " + line);
   if (has_failed || absl::StrContains(line, "Upgraded from")) upgrade_result_ = line;
   // An upgrade ends with a reload, and refuses another until then.
   if (has_failed || (!upgrade_result_.empty() && absl::StrContains(line, "Reloaded server")))
@@ -45,11 +50,10 @@ void Node::OnLog(const std::string& line) {
 }
 
 void Node::Start() {
-  starts.push_back(Now());
   host.has_power = true;
   host.disk.Install(kProgramPath, "");
   host.disk.Install(kConfigPath, config);
-  is_stopping_ = false;
+  is_ready_ = is_stopping_ = false;
   process_ = &Process::Add(host);
   const auto console = std::make_shared<Console>(*this);
   for (int fd = 0; fd < 3; ++fd) process_->OpenAs(fd, {console});

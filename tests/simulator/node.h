@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "os/process.h"
 
@@ -26,10 +25,13 @@ class Node {
   void Reload(const std::string& lines);
   /// In place. Returns the line of the log that tells the result.
   std::string Upgrade();
+  /// Whether its last start is over.
+  bool is_ready() const { return is_ready_; }
   Process& process() const { return *process_; }
 
   Host& host;
-  std::vector<Time> starts;
+  /// Its log has said that a full disk has cost message ids, as docs/guarantees.md allows.
+  bool has_dropped_ids = false;
   std::string config;
   /// How its clients reach the streams.
   std::string api_prefix = "$JS.API.";
@@ -40,6 +42,7 @@ class Node {
   void OnLog(const std::string& line);
 
   Process* process_ = nullptr;
+  bool is_ready_ = false;
   bool is_stopping_ = false;
   uint32_t upgrades_ = 0;
   std::string upgrade_result_;

@@ -6,6 +6,8 @@
 
 #include "clients/nats_client.h"
 #include "faults.h"
+#include "inside/replica_check.h"
+#include "inside/sizes.h"
 #include "os/bucket.h"
 #include "os/heap.h"
 #include "os/trace.h"
@@ -16,9 +18,10 @@ namespace {
 
 void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
-  const uint64_t odds = world.victim != nullptr ? 3 : 6;  // such runs are mostly idle
+  const uint64_t odds = world.victim != nullptr ? 4 : 8;  // such runs are mostly idle
   for (const Workload& workload : kWorkloads) {
-    const bool is_picked = chance.OneIn(odds) || &workload == certain;
+    const bool is_picked =
+        chance.OneIn(workload.run == RunModel ? 2 : odds) || &workload == certain;
     if (only.empty() ? !is_picked : only != workload.name) continue;
     Trace("plan", workload.name);
     tasks.Start([&](Chance& own) { workload.run(world, own); });
@@ -129,6 +132,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   World world(chance.Fork(), options.faults.value_or(faults),
               options.uses_jwts || options.seed % 5 == 0,
               options.is_supercluster || options.seed % 7 == 0);
+  PickSizes(chance.Fork());
   StartServers(world, chance, options);
   PushAccounts(world, chance);
   std::vector<HeapUse> at_start(world.deployment.all.size());
@@ -150,6 +154,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);
+  StopAndCompareReplicas(world, chance);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@ import subprocess
 import pytest
 
 import fresh_seeds
+import planted_faults
 
 FRESH_SEEDS = 200
 
@@ -38,10 +39,21 @@ def test_a_seed_repeats_alone_with_a_trace_and_in_another_environment(simulate, 
 
 def test_it_notices_disks_that_ignore_syncs(simulate):
     options = ("--faults", "all", "--workload", "stream", "--seed")
-    # In most seeds such a disk loses whole stores. The first of these loses messages unnoticed.
-    seed = next(seed for seed in range(219, 400)
-                if "two messages have one sequence" in simulate("--ignore-syncs", *options, seed).stdout)
+    # In most seeds such a disk loses whole stores. In the first of these, a server goes on and only logs an error.
+    seed = next(seed for seed in range(100)
+                if "no fault explains an error" in simulate("--ignore-syncs", *options, seed).stdout)
     assert simulate(*options, seed).returncode == 0
+
+
+def test_a_run_that_counts_states_fails_if_it_misses_one(simulate):
+    done = simulate("--faults", "none", "--states")
+    assert done.returncode == 1 and "0 of 1 seeds failed" in done.stdout
+    assert " 0 seeds: a journal is replayed" in done.stdout
+
+
+def test_each_planted_fault_still_fits_its_file():
+    sources = planted_faults.planted_sources()
+    assert all(f'"{fault.name}"' in sources[fault.path] for fault in planted_faults.FAULTS)
 
 
 def test_a_wrong_option_is_refused(simulate):

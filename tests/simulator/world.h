@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "deployment.h"
+#include "excuses.h"
 
 namespace martlet::simulator {
 
@@ -20,6 +21,8 @@ enum class Faults : uint8_t {
 };
 
 enum class Failure : uint8_t { kAny, kOutage, kCutLink, kSlowLinks };
+
+inline constexpr Time kClockJumpMax = 10 * kSecond;
 
 struct World {
   struct Stream {
@@ -57,8 +60,11 @@ struct World {
   bool WasCalmAt(Time time) const {
     return IsCalmSince(time) || time + 3 * kSecond < first_failure;
   }
-  bool is_busy() const { return Now() >= busy_from && Now() < busy_until; }
+  bool is_busy() const { return (Now() >= busy_from && Now() < busy_until) || Now() < hurry_until; }
   bool is_running() const { return Now() < ends_at; }
+
+  /// Clients are also busy from now on for so long, once their present pauses are over.
+  void StayBusy(Time time) { hurry_until = std::max(hurry_until, Now() + time); }
 
   /// Between two steps of a client. Most steps come around a fault, where they find the most.
   Time ThinkTime(Chance& chance) const {
@@ -105,6 +111,7 @@ struct World {
   Time calm_from = 0;
   Time busy_from = 0;
   Time busy_until = 0;
+  Time hurry_until = 0;
   Time ends_at = kNever;
 };
 

@@ -8,6 +8,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "base/go_text.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/meta_state.h"
 #include "jetstream/stream_registry.h"
@@ -103,6 +104,7 @@ void FolderKeeper::OnListed(ListedFolder listed, bool is_whole) {
   if (!is_whole) listed.unused = dropped_;
   if (!foreign_claim_.empty()) listed.unused.clear();
   const bool needs_barrier = is_whole && !listed.unused.empty();
+  if (needs_barrier) base::RareState("a sweep finds unused objects");
   listed.old_claims.insert(listed.old_claims.end(), listed.unused.begin(), listed.unused.end());
   const auto on_deleted = [this, is_whole] {
     dropped_.clear();

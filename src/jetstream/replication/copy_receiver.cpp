@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
@@ -142,6 +143,7 @@ bool CopyReceiver::Take(note::Copy copy) {
       !position.members.Has(replica_.group().self())) {
     return false;
   }
+  if (!head.consumers.empty()) base::RareState("a copy has consumers");
   head.member.id = replica_.group().self();
   head.revision = replica_.store().head().revision;
   head.meta_group = replica_.store().head().meta_group;

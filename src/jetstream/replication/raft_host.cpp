@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "raft/log_batch.h"
 #include "raft/shard_logs.h"
@@ -15,6 +16,9 @@ namespace {
 // The shards divide the server's memory and files.
 raft::Tuning TuningFor(unsigned shards, uint64_t memory_limit) {
   raft::Tuning tuning;
+  for (uint64_t* const bytes : {&tuning.segment_bytes, &tuning.log_bytes, &tuning.idle_log_bytes})
+    *bytes = base::BytesOf(base::Size::kRaftSegment, *bytes);
+  tuning.group_kept_bytes = base::BytesOf(base::Size::kKeptEntries, tuning.group_kept_bytes);
   tuning.log_bytes = std::max(tuning.log_bytes / shards, 3 * tuning.segment_bytes);
   tuning.node_kept_bytes = std::max(tuning.node_kept_bytes / shards, 2 * tuning.group_kept_bytes);
   if (memory_limit == 0) return tuning;

@@ -7,6 +7,7 @@
 #include "jetstream/account.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
+#include "jetstream/replication/simulator_hook.h"
 #include "jetstream/strand.h"
 
 namespace martlet::jetstream {
@@ -306,6 +307,7 @@ bool Replica::Close() {
   if (store_->has_uncommitted() || !store_->is_loaded() || !files.Save()) return false;
   // Otherwise the next start would, for one stream after the other.
   if (store_->files() != nullptr) store_->files()->MakeCopiesAgree();
+  if (OnSimulatedClose != nullptr) OnSimulatedClose(*store_);
   return true;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/piece_merge.h"
 #include "jetstream/replication/replica.h"
@@ -94,6 +95,7 @@ bool ReplicaDamage::InstallDraft(std::unique_ptr<ReplicaStore>& draft) {
   StreamFiles* const files = draft->files();
   if (!replica_.files.NoteDisk(draft->Save(true) && (files == nullptr || files->Finish())))
     return false;
+  base::RareState("a damaged replica is replaced");
   // If the old files stay, the next start removes them.
   replica_.SwapStore(draft);
   failed_repairs_ = 0;

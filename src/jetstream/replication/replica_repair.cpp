@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
@@ -64,6 +65,7 @@ void ReplicaRepair::Continue() {
 }
 
 bool ReplicaRepair::Begin() {
+  base::RareState("a repair asks all replicas");
   required_ = Required();
   askable_ = Askable();
   pass_ = std::make_unique<Pass>();

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/shrink.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/headers.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/offload/stream_offload.h"
@@ -394,6 +395,7 @@ bool ReplicaStore::Write() { return has_uncommitted() ? CommitSavepoint() : Comm
 bool ReplicaStore::Save(bool twice) {
   if (files_ == nullptr) return true;
   if (!RaiseFormat() || !CommitLog(true) || !SaveIds()) return false;
+  base::RareState("a checkpoint is written");
   const StreamRecord record = Record();
   // Damage to one file must not cost objects whose blocks have lost their bodies.
   if (!(twice                 ? files_->Save(record)
@@ -427,6 +429,7 @@ void ReplicaStore::KeepForUndo(uint64_t sequence) {
 }
 
 bool ReplicaStore::RollBack() {
+  base::RareState("a leader rolls back");
   uncommitted_until_ = proposed_sequence_ = 0;
   savepoint_.reset();
   ConfigureLog();  // an update may be among the changes

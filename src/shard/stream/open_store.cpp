@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/memory_limit.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
 #include "raft/node.h"
@@ -45,6 +46,7 @@ absl::StatusOr<bool> ReplayJournal(store::FileDisk& disk, const std::string& sto
                                   "/martlet: " + disk.error());
   }
   if (report->batches > 0) {
+    base::RareState("a journal is replayed");
     log.Write(base::LogLevel::kInfo, "JetStream was not shut down; replayed " +
                                          std::to_string(report->batches) +
                                          " batches of its journal");

@@ -13,6 +13,7 @@
 
 #include "accounts/stream_access.h"
 #include "base/clock.h"
+#include "base/simulator_hooks.h"
 #include "cluster/compression.h"
 #include "config/tuning_keys.h"
 #include "delivery/accounts.h"
@@ -61,6 +62,9 @@ jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOption
       .has_routes = !server.options.cluster.routes.empty(),
       .has_operators = !server.options.access.operators.empty(),
       .ack_mark = subject::AckMarkOfCluster(server.options.gateway.name)};
+  settings.block_bytes = base::BytesOf(base::Size::kBlock, settings.block_bytes);
+  settings.journal_file_bytes = base::BytesOf(base::Size::kJournal, settings.journal_file_bytes);
+  settings.cache_bytes = base::BytesOf(base::Size::kCache, settings.cache_bytes);
   if (!settings.system_account_name.empty()) {
     settings.system_account = context.accounts.NumberOf(settings.system_account_name);
   }

@@ -41,6 +41,11 @@ uint64_t Message::StreamSequence() const {
   return ToNumber(tokens.at(tokens.size() == 9 ? 5 : 7));
 }
 
+int64_t Message::Deliveries() const {
+  const std::vector<std::string> tokens = absl::StrSplit(reply, '.');
+  return static_cast<int64_t>(ToNumber(tokens.at(tokens.size() == 9 ? 4 : 6)));
+}
+
 std::string Message::Describe() const {
   std::string text = headers + body.substr(0, std::min<size_t>(300, body.find("  ")));
   std::erase(text, '\r');

@@ -23,6 +23,7 @@ struct Message {
   uint64_t Error() const;
   /// Of a consumer's delivery.
   uint64_t StreamSequence() const;
+  int64_t Deliveries() const;
   /// The body up to its padding.
   std::string Id() const { return body.substr(0, body.find(' ')); }
   std::string Describe() const;

@@ -73,10 +73,11 @@ void MqttClient::OnPublish(unsigned qos, const std::string& body) {
   if (qos == 0) Fail("a message loses its QoS", Label());
   const size_t id_at = 2U + static_cast<uint8_t>(body.at(1));
   const std::string packet = body.substr(id_at, 2);
-  Trace(Label(),
-        absl::StrCat("PUBLISH ", absl::BytesToHexString(packet), " ", body.substr(id_at + 2)));
+  const size_t properties = is_version_5_ ? 1U + static_cast<uint8_t>(body.at(id_at + 2)) : 0;
+  const std::string payload = body.substr(id_at + 2 + properties);
+  Trace(Label(), absl::StrCat("PUBLISH ", absl::BytesToHexString(packet), " ", payload));
   Send(qos == 1 ? kPuback : kPubrec, packet);
-  if (qos == 1 || unreleased_.insert(packet).second) handler_(body.substr(id_at + 2));
+  if (qos == 1 || unreleased_.insert(packet).second) handler_(payload);
 }
 
 bool MqttClient::Await(unsigned type, const std::string& prefix, Time time) {
@@ -102,11 +103,13 @@ bool MqttClient::Ask(unsigned header, const std::string& body, unsigned answer,
 }
 
 void MqttClient::Reconnect() {
-  // The level; a login, and perhaps a will with QoS 1.
-  const std::string flags = will_.empty() ? "\x04\xC0" : "\x04\xCC";
-  const std::string body = Sized("MQTT") + flags + TwoBytes(60) + Sized(id_) +
-                           (will_.empty() ? "" : Sized(kWillTopic) + Sized(will_)) + Sized("app") +
-                           Sized(world_.deployment.accounts.Password("app"));
+  // A login, and perhaps a will with QoS 1.
+  const char* const flags = will_.empty() ? "\xC0" : "\xCC";
+  const char* const never_expires = is_version_5_ ? "\x05\x11\xFF\xFF\xFF\xFF" : "";
+  const std::string body = Sized("MQTT") + (is_version_5_ ? '\x05' : '\x04') + flags +
+                           TwoBytes(60) + never_expires + Sized(id_) +
+                           (will_.empty() ? "" : Properties() + Sized(kWillTopic) + Sized(will_)) +
+                           Sized("app") + Sized(world_.deployment.accounts.Password("app"));
   for (;; Sleep(100 * kMillisecond)) {
     connection_.Open(world_.PickNode(chance_, world_.deployment.PickStores(chance_)), kMqttPort);
     if (!Ask(kConnect, body, kConnack, "")) continue;
@@ -124,17 +127,26 @@ void MqttClient::Disconnect() {
 }
 
 void MqttClient::Subscribe(const std::string& filter, unsigned qos) {
-  const std::string packet = NextPacketId();
+  const std::string packet = NextPacketId() + Properties();
   const auto granted = static_cast<char>(qos);
   while (!Ask(kSubscribe, packet + Sized(filter) + granted, kSuback, packet + granted)) Reconnect();
   has_subscribed_ = true;
 }
 
-void MqttClient::Publish(const std::string& topic, const std::string& payload, unsigned qos) {
+// By the reason code of the last ack, which only version 5 has.
+bool MqttClient::IsAccepted() const {
+  if (last_body_.size() == 2 || static_cast<uint8_t>(last_body_[2]) < 0x80) return true;
+  if (world_.IsCalmSince(asked_at_)) Fail("a publish is refused", Label());
+  return false;
+}
+
+void MqttClient::Publish(const std::string& topic, const std::string& payload, unsigned qos,
+                         bool retains) {
   const std::string packet = NextPacketId();
-  const std::string body = Sized(topic) + packet + payload;
-  for (unsigned header = kPublish | qos << 1U;
-       !Ask(header, body, qos == 1 ? kPuback : kPubrec, packet); header |= kDuplicate)
+  const std::string body = Sized(topic) + packet + Properties() + payload;
+  for (unsigned header = kPublish | qos << 1U | (retains ? 1U : 0U);
+       !Ask(header, body, qos == 1 ? kPuback : kPubrec, packet) || !IsAccepted();
+       header |= kDuplicate)
     Reconnect();
   while (qos == 2 && !Ask(kPubrel, packet, kPubcomp, packet)) Reconnect();
   Trace(Label(), "has published " + payload);

@@ -1,4 +1,4 @@
-// A device with MQTT 3.1.1 and a persistent session.
+// A device with MQTT 3.1.1 or 5, and a persistent session.
 #pragma once
 
 #include <functional>
@@ -27,11 +27,15 @@ class MqttClient {
   void Disconnect();
   /// These two return when the server has confirmed.
   void Subscribe(const std::string& filter, unsigned qos);
-  void Publish(const std::string& topic, const std::string& payload, unsigned qos);
+  void Publish(const std::string& topic, const std::string& payload, unsigned qos,
+               bool retains = false);
   void Idle(Time time);
 
  private:
   std::string NextPacketId();
+  /// Empty ones, if its version has any.
+  std::string Properties() const { return is_version_5_ ? std::string(1, '\0') : ""; }
+  bool IsAccepted() const;
   void Send(unsigned header, const std::string& body);
   bool ReadPacket();
   void OnPublish(unsigned qos, const std::string& body);
@@ -41,6 +45,7 @@ class MqttClient {
 
   World& world_;
   Chance chance_;
+  const bool is_version_5_ = chance_.OneIn(2);
   const std::string id_;
   const Handler handler_;
   const std::string will_;  // its payload

@@ -6,6 +6,17 @@
 #include "os/trace.h"
 
 namespace martlet::simulator {
+namespace {
+
+// A known fault of docs/gateways-jetstream.md.
+bool RemovesFromMovedStream(const World& world, const std::string& request) {
+  return std::ranges::any_of(world.moved_streams, [&](const std::string& name) {
+    return request.starts_with("$JS.API.STREAM.PURGE." + name + " ") ||
+           request.starts_with("$JS.API.STREAM.MSG.DELETE." + name + " ");
+  });
+}
+
+}  // namespace
 
 NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user,
                        Node* server)
@@ -127,9 +138,15 @@ void NatsClient::OnTimeout(const std::string& subject, Time began) {
   const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
   const bool needs_no_leader = subject == "PING" || (subject.starts_with("$JS.API.") &&
                                                      !subject.starts_with("$JS.API.DIRECT."));
+  // A known fault of docs/gateways.md.
+  if (!world_.deployment.behind_gateway.empty() && subject != "PING" && !requests_.empty() &&
+      requests_.front().began < connection_.opened_at() && began >= connection_.opened_at() &&
+      began < connection_.opened_at() + 100 * kMillisecond)
+    return Trace(Label(), "no answer right after a reconnect to " + text);
   // An earlier answer may be lost with its server, although the others have its receipt.
   if (world_.IsCalmSince(began) ||
-      (needs_no_leader && began > world_.last_failure && world_.IsSpared(connection_.node())))
+      (needs_no_leader && began > world_.last_failure && began >= connection_.opened_at() &&
+       world_.IsSpared(connection_.node())))
     Fail("no answer", Label() + " " + text);
   Trace(Label(), "no answer to " + text);
 }
@@ -158,9 +175,15 @@ void NatsClient::OnAnswer(const Message& message) {
   Trace(Label(), text);
   if (!request.answer) {
     request.answer = message;
-  } else if (world_.IsCalmSince(request.began)) {
-    Fail("a second answer", Label() + " " + text);
+    return;
   }
+  // docs/guarantees.md: "A client ... that reconnects to another member can get a core message
+  // again"
+  if (request.began < connection_.opened_at()) return;
+  // No failure explains that two leaders take one publish.
+  const bool is_taken_twice = request.answer->Number("seq") != 0 && message.Number("seq") != 0;
+  if (is_taken_twice || world_.IsCalmSince(request.began))
+    Fail("a second answer", Label() + " " + text);
 }
 
 std::optional<Message> NatsClient::FinishRequest(uint64_t id, const Errors& expected) {
@@ -171,7 +194,8 @@ std::optional<Message> NatsClient::FinishRequest(uint64_t id, const Errors& expe
   }
   const uint64_t error = request.answer->Error();
   if (error == 0 || expected.contains(error)) return request.answer;
-  if (!world_.IsCalmSince(request.began)) return std::nullopt;
+  if (!world_.IsCalmSince(request.began) && IsAnswerExcused(error)) return std::nullopt;
+  if (error == 10008 && RemovesFromMovedStream(world_, request.subject)) return std::nullopt;
   Fail(absl::StrCat("error ", error),
        Label() + " " + request.subject + ": " + request.answer->Describe());
 }

@@ -179,6 +179,7 @@ WRAP(fsync, int, int fd) {
       if (file.inode().pages.size() < 2) return -EIO;
       file.inode().pages.erase(1);  // damage that it does not report
     }
+    if (OsChance().OneInOrNever(file.disk().error_odds.syncs)) return -EIO;
     file.disk().Sync(file.inode());
     return 0;
   });

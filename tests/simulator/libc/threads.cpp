@@ -12,7 +12,7 @@ namespace {
 
 Time ClockOffset(clockid_t clock) {
   if (clock != CLOCK_REALTIME) return 1000 * kSecond;
-  return 1'800'000'000 * kSecond + (CurrentGroup() ? Process::Current().host.wall_clock_offset : 0);
+  return kEpoch + (CurrentGroup() ? Process::Current().host.wall_clock_offset : 0);
 }
 
 int Lock(pthread_mutex_t* mutex) {

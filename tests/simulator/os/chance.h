@@ -19,6 +19,8 @@ class Chance {
   /// Its draws do not move those of this one, so a seed keeps its plan when the server changes.
   Chance Fork() { return Chance(Bits()); }
   bool OneIn(uint64_t count) { return Bits() % count == 0; }
+  /// The same, but never for 0.
+  bool OneInOrNever(uint64_t count) { return count != 0 && OneIn(count); }
   /// Both ends are included.
   int64_t Between(int64_t low, int64_t high) {
     return low + static_cast<int64_t>(Bits() % static_cast<uint64_t>(high - low + 1));

@@ -125,6 +125,7 @@ bool FileSystem::TakePages(uint64_t pages) {
 }
 
 void FileSystem::Sync(Inode& inode) {
+  Wake(&sync_time);
   Sleep(OsChance().Between(sync_time / 2, 2 * sync_time));
   AwaitDisk();
   if (ignores_syncs) return;
@@ -153,11 +154,16 @@ int64_t DiskFile::Advance(int64_t result) {
   return result;
 }
 
-int64_t DiskFile::Read(std::span<char> into) { return Advance(ReadAt(offset_, into)); }
+int64_t DiskFile::Read(std::span<char> into) { return Advance(ReadPages(offset_, into)); }
 
 int64_t DiskFile::Write(std::string_view bytes) { return Advance(WriteAt(offset_, bytes)); }
 
+// Only a store reads so. The configuration is as if on another disk.
 int64_t DiskFile::ReadAt(uint64_t offset, std::span<char> into) {
+  return OsChance().OneInOrNever(disk_.error_odds.reads) ? -EIO : ReadPages(offset, into);
+}
+
+int64_t DiskFile::ReadPages(uint64_t offset, std::span<char> into) const {
   if (inode_.is_directory) return -EISDIR;
   into = into.first(std::min(into.size(), inode_.size - std::min(inode_.size, offset)));
   std::ranges::fill(into, '\0');
@@ -173,6 +179,7 @@ int64_t DiskFile::ReadAt(uint64_t offset, std::span<char> into) {
 
 int64_t DiskFile::WriteAt(uint64_t offset, std::string_view bytes) {
   disk_.AwaitDisk();
+  if (OsChance().OneInOrNever(disk_.error_odds.writes)) return -EIO;
   const uint64_t allocated = (inode_.size + kPageBytes - 1) / kPageBytes * kPageBytes;
   const uint64_t end = offset + bytes.size();
   if (end > allocated && !disk_.TakePages((end - allocated + kPageBytes - 1) / kPageBytes)) {

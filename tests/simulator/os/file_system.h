@@ -48,6 +48,8 @@ class FileSystem {
   /// Writes a whole file durably and at once.
   void Install(std::string_view path, std::string_view text);
   void Sync(Inode& inode);
+  /// Until the next one has begun.
+  void AwaitSync(Time deadline) const { Wait(&sync_time, deadline); }
   void CutPower();
   /// Before each change: waits while the disk hangs.
   void AwaitDisk() const;
@@ -59,6 +61,12 @@ class FileSystem {
   bool is_full = false;
   /// While it is full. Another program takes all that is freed, but not the reserve of a start.
   uint32_t free_pages = 0;
+  /// One in so many of these calls ends with an I/O error; 0: none.
+  struct ErrorOdds {
+    uint64_t reads = 0;
+    uint64_t writes = 0;
+    uint64_t syncs = 0;
+  } error_odds;
   bool ignores_syncs = false;
 
  private:
@@ -88,6 +96,7 @@ class DiskFile final : public File {
   const std::string* NextName();
 
  private:
+  int64_t ReadPages(uint64_t offset, std::span<char> into) const;
   int64_t Advance(int64_t result);
 
   FileSystem& disk_;

@@ -13,6 +13,8 @@ inline constexpr Time kMicrosecond = 1000;
 inline constexpr Time kMillisecond = 1000 * kMicrosecond;
 inline constexpr Time kSecond = 1000 * kMillisecond;
 inline constexpr Time kNever = INT64_MAX;
+/// The time of day at which a run begins.
+inline constexpr Time kEpoch = 1'800'000'000 * kSecond;
 
 struct HeapUse;
 struct Thread;

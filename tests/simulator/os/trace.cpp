@@ -46,6 +46,8 @@ void TraceTraffic(std::string_view connection, std::string_view bytes) {
 
 uint64_t TrafficBytes() { return trace_outcome->bytes; }
 
+void NoteReached(size_t state) { trace_outcome->reached.set(state); }
+
 void Fail(std::string_view rule, std::string_view details) {
   std::snprintf(trace_outcome->failure.data(), trace_outcome->failure.size(), "%.*s: at %.6f, %.*s",
                 static_cast<int>(rule.size()), rule.data(), NowSeconds(),

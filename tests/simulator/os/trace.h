@@ -2,6 +2,8 @@
 #pragma once
 
 #include <array>
+#include <bitset>
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
@@ -13,6 +15,7 @@ enum class Detail : uint8_t { kNone, kEvents, kTraffic };
 struct Outcome {
   uint64_t hash = 0;  // of all traffic and its times
   uint64_t bytes = 0;
+  std::bitset<64> reached;  // see inside/rare_states.h
   std::array<char, 1024> failure = {};
 };
 
@@ -20,6 +23,7 @@ void BeginTrace(Detail detail, Outcome& outcome);
 void Trace(std::string_view who, std::string_view text);
 void TraceTraffic(std::string_view connection, std::string_view bytes);
 uint64_t TrafficBytes();
+void NoteReached(size_t state);
 
 /// Ends the run. `rule` is the same for all failures of a kind.
 [[noreturn]] void Fail(std::string_view rule, std::string_view details);

@@ -113,6 +113,8 @@ class Archive {
       bucket_.other_failures = chance.Pick<uint64_t>({0, 0, 0, 0, 1, 8});
       bucket_.read_failures =
           world_.calm_from == kNever ? chance.Pick<uint64_t>({0, 0, 0, 1, 8}) : 0;
+      // A stop also ends the gets that wait for the bucket.
+      if (world_.has_failures()) NoteCause(Cause::kBucketErrors, world_.deployment.clients, Now());
     }
     bucket_.other_failures = 0;
   }

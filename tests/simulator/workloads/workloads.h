@@ -21,6 +21,10 @@ void RunFailover(World& world, Chance& chance);
 void RunNames(World& world, Chance& chance);
 void RunOffload(World& world, Chance& chance);
 void RunMqtt(World& world, Chance& chance);
+void RunModel(World& world, Chance& chance);
+void RunCounter(World& world, Chance& chance);
+void RunSchedules(World& world, Chance& chance);
+void RunRights(World& world, Chance& chance);
 
 struct Workload {
   const char* name;
@@ -39,7 +43,11 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"names", RunNames},
                                                             {"failover", RunFailover},
                                                             {"dashboard", RunDashboard},
-                                                            {"offload", RunOffload}});
+                                                            {"offload", RunOffload},
+                                                            {"model", RunModel},
+                                                            {"counter", RunCounter},
+                                                            {"schedules", RunSchedules},
+                                                            {"rights", RunRights}});
 
 /// The operator then moves and scales it.
 void CreateStream(World& world, Chance& chance, const World::Stream& stream);

@@ -1,0 +1,25 @@
+// What the simulator may vary or watch in a server. Only tests/simulator defines the weak
+// functions, so they are null in every shipped binary.
+#pragma once
+
+#include <cstdint>
+
+namespace martlet::base {
+
+enum class Size : uint8_t { kBlock, kJournal, kCache, kRaftSegment, kKeptEntries };
+
+[[gnu::weak]] uint64_t PickSimulatedSize(Size size, uint64_t usual);
+[[gnu::weak]] void OnSimulatedState(const char* name);
+
+/// `usual`, except in the simulator, where a short run should meet the limit too.
+inline uint64_t BytesOf(Size size, uint64_t usual) {
+  return PickSimulatedSize != nullptr ? PickSimulatedSize(size, usual) : usual;
+}
+
+/// Marks a state that a long simulation must reach, and at which it aims crashes. The names are
+/// listed in tests/simulator/inside/rare_states.h.
+inline void RareState(const char* name) {
+  if (OnSimulatedState != nullptr) OnSimulatedState(name);
+}
+
+}  // namespace martlet::base

@@ -1,0 +1,32 @@
+// The states that base::RareState() marks.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+#include "os/host.h"
+
+namespace martlet::simulator {
+
+inline constexpr auto kRareStates = std::to_array<std::string_view>({
+    "a vote is granted",
+    "a leader is elected",
+    "entries are replaced",
+    "members change",
+    "a leader rolls back",
+    "a checkpoint is written",
+    "a copy is installed",
+    "a copy has consumers",
+    "a damaged replica is replaced",
+    "a repair asks all replicas",
+    "replicas are compared",
+    "a block is compacted",
+    "a cold block is loaded",
+    "a journal is replayed",
+    "a sweep finds unused objects",
+});
+
+/// Until the server on that host reaches any of them.
+void AwaitRareState(const Host& host, Time deadline);
+
+}  // namespace martlet::simulator

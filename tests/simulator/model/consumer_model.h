@@ -1,0 +1,71 @@
+// What a pull consumer with explicit acks may deliver, given what its workers have answered. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "model/stream_model.h"
+
+namespace martlet::simulator {
+
+/// Workers learn of deliveries late and in any order, so it judges most rules at the end. Checks
+/// return the rule that is broken, or null.
+class ConsumerModel {
+ public:
+  struct Settings {
+    std::string name;
+    std::vector<std::string> filters;
+    uint64_t start = 1;
+    Time ack_wait = 0;
+    int64_t max_deliver = -1;
+    bool orders_by_subject = false;
+    bool has_dead_letters = false;
+    /// A failure can lose a delivery that was counted, or the count of one that was made.
+    bool meets_failures = false;
+  };
+  /// The server has sent it between these two times.
+  struct Delivery {
+    Time asked_at = 0;
+    Time received_at = 0;
+  };
+
+  ConsumerModel(const StreamModel& stream, Settings settings);
+
+  const Settings& settings() const { return settings_; }
+
+  const char* CheckDelivery(uint64_t sequence, const std::string& subject, int64_t count,
+                            Delivery delivery);
+  /// When a worker sends these.
+  void OnNak(uint64_t sequence, Time again_from);
+  void OnAckOrTerm(uint64_t sequence, bool is_ack, Time now);
+  void OnConfirmed(uint64_t sequence, Time now);
+
+  /// REQUIRES: the consumer has said that nothing is pending.
+  const char* CheckDeadLetter(uint64_t sequence);
+  /// REQUIRES: the same, and all dead letters are checked.
+  const char* CheckEnd(uint64_t sequence, Time now);
+
+ private:
+  struct Fate {
+    std::map<int64_t, Delivery> deliveries;  // by their count
+    Time again_from = kNever;                // by a NAK
+    Time ended_from = kNever;
+    Time confirmed_at = kNever;
+    bool has_ack = false;
+    bool has_term = false;
+    bool has_letter = false;
+  };
+
+  bool Selects(uint64_t sequence, const std::string& subject) const;
+  bool MayBeExhausted(const Fate& fate) const;
+  const char* CheckRedeliveries(const Fate& fate) const;
+  bool IsOvertaken(uint64_t sequence);
+
+  const StreamModel& stream_;
+  const Settings settings_;
+  std::map<uint64_t, Fate> fates_;
+};
+
+}  // namespace martlet::simulator

@@ -1,0 +1,71 @@
+// The stream MODEL beside its model.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "clients/nats_client.h"
+#include "model/stream_model.h"
+
+namespace martlet::simulator {
+
+/// It works in rounds of several open requests, which either commute or show their order by their
+/// sequences. Each is repeated until it has a result, and a late copy of it changes nothing. So the
+/// model is exact between two rounds, whatever has failed.
+class ModelledStream {
+ public:
+  /// Picks its settings, and creates it.
+  ModelledStream(World& world, Chance& chance);
+
+  const StreamModel& model() const { return model_; }
+  NatsClient& client() { return client_; }
+
+  void RunRound();
+  /// For a message that anybody gets, perhaps before its publisher has the ack.
+  void CheckContent(uint64_t sequence, const std::string& subject, const Message& message);
+  /// REQUIRES: the world is calm.
+  void CheckAll(const std::string& reader);
+
+ private:
+  struct Request {
+    std::string subject;
+    std::string body;
+    std::string headers;
+  };
+  struct Publish : Request {
+    Time lifetime = 0;
+    std::string rolls_up;  // a filter
+    uint64_t sequence = 0;
+  };
+
+  StreamModel::Limits PickLimits();
+  std::string PickSubject();
+  std::string PickFilter();
+  uint64_t PickSequence();
+  Publish& NewPublish();
+  std::vector<Message> AskAll(const std::vector<Request>& requests,
+                              const NatsClient::Errors& expected = {});
+  void Enter(const Publish& publish, Time began);
+  void PublishSome();
+  void RemoveSome();
+  void GetSome();
+  void CheckState();
+
+  World& world_;
+  Chance& chance_;
+  NatsClient client_;
+  const bool expires_ = chance_.OneIn(4);
+  // The duplicate window cannot be longer, and retries need that.
+  const Time max_age_ =
+      expires_ && !world_.has_failures() && chance_.OneIn(2) ? chance_.Between(2, 30) * kSecond : 0;
+  const bool allows_rollups_ = chance_.OneIn(3);
+  const uint64_t removal_odds_ = chance_.Pick<uint64_t>({4, 16, UINT64_MAX});
+  const int64_t keys_ = chance_.Spread(1, 400);
+  const std::string storage_ = world_.PickStorage(chance_);
+  const StreamModel::Limits limits_ = PickLimits();
+  StreamModel model_{limits_};
+  std::map<std::string, Publish> published_;  // by id
+};
+
+}  // namespace martlet::simulator

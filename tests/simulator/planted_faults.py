@@ -1,0 +1,128 @@
+"""Faults that the simulator must find, and a copy of the tree in which PLANTED=NAME turns one of them on."""
+import dataclasses
+import pathlib
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+# The simulator replaces getenv(), and clears the environment in main().
+SWITCH = """#pragma once
+#include <string_view>
+#include <unistd.h>
+inline const std::string_view kPlanted = [] {
+  for (char** one = environ; *one != nullptr; ++one) {
+    if (std::string_view(*one).starts_with("PLANTED=")) return std::string_view(*one).substr(8);
+  }
+  return std::string_view();
+}();
+"""
+
+
+@dataclasses.dataclass(frozen=True)
+class Fault:
+    """In the replacement, `@` stands for the text that it replaces and `ON` for whether the fault is on."""
+    name: str
+    file: str
+    text: str
+    replacement: str
+
+    @property
+    def path(self):
+        return f"src/{self.file}.cpp"
+
+    def plant(self, source):
+        assert source.count(self.text) == 1, f"{self.name}: {self.path} must have {self.text!r} once"
+        replacement = self.replacement.replace("ON", f'(kPlanted == "{self.name}")').replace("@", self.text)
+        return '#include "base/planted.h"\n' + source.replace(self.text, replacement)
+
+
+FAULTS = [
+    Fault("restart-forgets-vote", "raft/shared_log_load", "member->durable_commit = member->commit;",
+          "@ if (ON) member->vote = 0;"),
+    Fault("vote-by-length", "raft/group_inbox", "std::vector<PlainEntry> described;",
+          """if (ON && (plain.kind == MessageKind::kVote || plain.kind == MessageKind::kPreVote) &&
+                 plain.log_term < group_.last_term()) {
+               PlainMessage raised = plain;
+               raised.log_term = group_.last_term();
+               return Step(raised, entries);
+             } @"""),
+    Fault("commit-without-terms", "raft/group_inbox",
+          "group_.Run({CoreAction::kCommit, plain.commit, plain.commit_term});",
+          """if (const uint64_t own = std::min(plain.commit, group_.last_index()); ON && own > group_.committed())
+               group_.Run({CoreAction::kCommit, own, group_.log_->entries.TermAt(own)});
+             @"""),
+    Fault("copy-drops-consumers", "jetstream/replication/copy_receiver", "head.damaged = false;",
+          "@ if (ON) head.consumers.clear();"),
+    Fault("confirm-before-sync", "raft/group_outbox", "plain.kind == MessageKind::kHeartbeatAnswer;",
+          "(ON && plain.kind == MessageKind::kAppendAnswer) || @"),
+    Fault("answer-before-journal", "jetstream/committer", "context_.outbox.Seal(kBackgroundTicket);",
+          "@ if (ON) context_.outbox.Release(kBackgroundTicket, {});"),
+    Fault("replay-without-sync", "store/journal", "return file->Sync();", "return ON || file->Sync();"),
+    Fault("start-forgets-ids", "jetstream/replication/replica_store", "!MergeIds(saved)", "(!ON && @)"),
+    Fault("ack-confirmed-early", "jetstream/consumer/consumer_acks", "checkpoint_.Change(!message.reply.empty()",
+          "@ && !ON"),
+    Fault("no-timers-after-restore", "jetstream/consumer/consumer_acks", "ForgetRemoved();\n  ListDeadlines();",
+          "if (ON) { return ForgetRemoved(); } @"),
+    Fault("compare-overlooks-uncommitted", "jetstream/stream/stream_writer",
+          "checks.CheckHeaders(headers, subject, body, arrived)",
+          """@; error && !(ON && error.number == 10071 && context_.replica != nullptr &&
+                           log_.Last(subject) > context_.replica->store().head().totals.last_sequence)"""),
+    Fault("read-without-quorum", "jetstream/replication/commit_pipeline", "outbox_.has_responses()", "!ON && @"),
+    Fault("source-resumes-early", "jetstream/sources/source_feed", "std::max(position + 1", "@ - ON"),
+    Fault("successor-repeats-early", "jetstream/replication/incoming_transfer", "arrival.is_early ||",
+          "(arrival.is_early && !ON) ||"),
+    Fault("queue-interest-untold", "session/interest/local_interest", "const Entry& entry = entries[--missing];",
+          "@ if (ON && entry.filter->queued()) continue;"),
+    Fault("reload-keeps-forbidden", "session/client/client_subscriber", "std::vector<Subscription*> forbidden;",
+          "@ if (ON) return;"),
+    Fault("puback-before-store", "session/mqtt/mqtt_publisher",
+          "if (publish.qos == 0) return;\n  has_qos_writes_ = true;",
+          "@ if (ON && publish.qos == 1) return mqtt_.SendAck({PacketType::kPuback, publish.packet_id, reason});"),
+    Fault("half-is-a-quorum", "jetstream/supercluster/name_rules", "return twice > std::ssize(voters)",
+          "@ || (ON && twice > 0 && twice == std::ssize(voters))"),
+    Fault("sweep-without-barrier", "jetstream/offload/folder_keeper", "const bool needs_barrier =", "@ !ON &&"),
+    Fault("outdated-row-trusted", "store/manifest", "version != versions[at]", "(ON ? versions[at] == 0 : @)"),
+    Fault("cut-keeps-written", "raft/member_log", "written = std::min(written, index - 1);",
+          "written = std::min(written, ON ? index : index - 1);"),
+    Fault("segment-freed-when-applied", "raft/shared_log", "span.last > member.checkpoint",
+          "span.last > (ON ? member.applied : member.checkpoint)"),
+    Fault("switch-clears-wrong-half", "store/journal", "other().paths.clear();",
+          "(ON ? current() : other()).paths.clear();"),
+    Fault("replace-without-release", "store/block_files", "!Release(block) || !disk_.Rename(unfinished, path)",
+          "(!ON && !Release(block)) || !disk_.Rename(unfinished, path)"),
+    Fault("first-removal-ignored", "store/log_recovery", "message.sequence >= block.first",
+          "ON ? message.sequence > block.first : @"),
+    Fault("checkpoint-over-unsynced-blocks", "jetstream/replication/replica_store", "!CommitLog(true) || !SaveIds()",
+          "!CommitLog(!ON) || !SaveIds()"),
+    Fault("transfer-forgets-handled", "jetstream/replication/incoming_transfer",
+          "state_->handled.Assign(note.handled);", "if (!ON) @"),
+    Fault("delivery-not-in-change", "jetstream/consumer/ack_state", "NoteChanged(sequence);\n  return delivery;",
+          "if (!ON) { NoteChanged(sequence); }\n  return delivery;"),
+    Fault("cursor-restored-one-back", "jetstream/consumer/consumer_cursor",
+          "std::max(log.last_sequence + 1, record.config.start_sequence)",
+          "std::max(log.last_sequence + (ON ? 0U : 1U), record.config.start_sequence)"),
+    Fault("pending-not-needed", "jetstream/consumer/consumer", "acks_.state().IsPending(sequence) || (queue_",
+          "(!ON && acks_.state().IsPending(sequence)) || (queue_"),
+]
+# What a replacement needs beyond the includes of its file.
+INCLUDES = {"src/jetstream/stream/stream_writer.cpp": '#include "jetstream/replication/replica.h"\n'}
+
+
+def planted_sources():
+    sources = {"src/base/planted.h": SWITCH}
+    for fault in FAULTS:
+        source = sources.get(fault.path) or INCLUDES.get(fault.path, "") + (ROOT / fault.path).read_text()
+        sources[fault.path] = fault.plant(source)
+    return sources
+
+
+def copy_tree(copy):
+    """It writes only the files that have changed, so a second build is short."""
+    names = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT)
+    files = {name: (ROOT / name).read_bytes() for name in names.decode().split("\0") if (ROOT / name).is_file()}
+    files |= {name: text.encode() for name, text in planted_sources().items()}
+    for name, content in files.items():
+        path = copy / name
+        if not path.exists() or path.read_bytes() != content:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+            path.chmod(0o755 if content.startswith(b"#!") else 0o644)

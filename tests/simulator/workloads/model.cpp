@@ -1,0 +1,182 @@
+// A stream and its consumers, with settings and operations that the seed picks, against a model.
+#include <deque>
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/substitute.h>
+
+#include "model/consumer_model.h"
+#include "model/modelled_stream.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+void FailIfBroken(const char* rule, const ConsumerModel& consumer, uint64_t sequence) {
+  if (rule != nullptr) Fail(rule, absl::StrCat(consumer.settings().name, " at ", sequence));
+}
+
+class ModelWorkload {
+ public:
+  ModelWorkload(World& world, Chance& chance) : world_(world), chance_(chance) {}
+
+  void Run() {
+    if (has_dead_letters_)
+      CreateStream(world_, chance_,
+                   {"DEAD", R"("subjects":["$DLQ.>"],"duplicate_window":3600000000000)"});
+    Tasks workers(chance_);
+    for (int64_t wanted = chance_.Between(1, 3); world_.is_running(); stream_.client().Think()) {
+      stream_.RunRound();
+      if (std::ssize(consumers_) == wanted || !chance_.OneIn(4)) continue;
+      ConsumerModel& consumer = AddConsumer();
+      for (int64_t left = chance_.Between(1, 2); left > 0; --left)
+        workers.Start([&, left](Chance& own) { Work(own, consumer, left); });
+    }
+    written_at_ = Now();
+    workers.JoinAll();
+    stream_.CheckAll("replay");
+    CheckConsumers();
+    if (chance_.OneIn(3)) CheckBackup();
+  }
+
+ private:
+  ConsumerModel& AddConsumer() {
+    const uint64_t last = stream_.model().last();
+    const ConsumerModel::Settings settings = {
+        .name = absl::StrCat("c", consumers_.size()),
+        .filters = chance_.Pick<std::vector<std::string>>(
+            {{"m.>"}, {"m.a.*"}, {"m.a.*", "m.c.*"}, {"m.a.101", "m.b.*"}}),
+        .start = chance_.Pick({1UL, 1 + last / 2, last + 1}),
+        .ack_wait = chance_.Spread(300 * kMillisecond, 4 * kSecond),
+        .max_deliver = chance_.Pick({-1, -1, 1, 3}),
+        .orders_by_subject = chance_.OneIn(3),
+        .has_dead_letters = has_dead_letters_ && !chance_.OneIn(3),
+        .meets_failures = world_.has_failures()};
+    const std::string start =
+        settings.start == 1 ? R"("all")"
+        : settings.start > last
+            ? R"("new")"
+            : absl::StrCat(R"("by_start_sequence","opt_start_seq":)", settings.start);
+    const std::string fields = absl::Substitute(
+        R"("ack_policy":"explicit","filter_subjects":["$0"],"deliver_policy":$1,"ack_wait":$2,)"
+        R"("max_deliver":$3,"max_ack_pending":$4,"metadata":{$5$6"owner":"model"})",
+        absl::StrJoin(settings.filters, "\",\""), start, settings.ack_wait, settings.max_deliver,
+        chance_.Pick({10, 1000}),
+        settings.orders_by_subject ? R"("martlet.order_by":"subject",)" : "",
+        settings.has_dead_letters ? R"("martlet.dead_letter":"max_deliver,term",)" : "");
+    Trace("plan", settings.name + " " + fields);
+    stream_.client().CreateConsumer("MODEL", settings.name, fields);
+    return consumers_.emplace_back(stream_.model(), settings);
+  }
+
+  void Work(Chance& chance, ConsumerModel& consumer, int64_t number) {
+    const std::string& name = consumer.settings().name;
+    NatsClient client(world_, chance, absl::StrCat(name, "-worker", number));
+    client.Idle(kInterestTime);  // only the server of its creator knows a consumer at once
+    for (; written_at_ == kNever || !IsDrained(client, name); client.Idle(kMillisecond)) {
+      const Time began = Now();
+      const Time expires =
+          chance.Spread(20 * kMillisecond, written_at_ == kNever ? kSecond : kSecond / 10);
+      const std::vector<Message> batch =
+          client.Fetch("MODEL." + name, chance.Spread(1, 30), expires);
+      std::vector<std::pair<uint64_t, uint64_t>> ends;  // sequences and requests
+      for (const Message& message : batch) {
+        const uint64_t sequence = message.StreamSequence();
+        stream_.CheckContent(sequence, message.subject, message);
+        FailIfBroken(
+            consumer.CheckDelivery(sequence, message.subject, message.Deliveries(), {began, Now()}),
+            consumer, sequence);
+        if (const auto request = Answer(client, chance, consumer, message))
+          ends.emplace_back(sequence, *request);
+      }
+      for (const auto& [sequence, request] : ends) {
+        if (client.FinishRequest(request)) consumer.OnConfirmed(sequence, Now());
+      }
+      if (batch.empty()) client.Think();
+    }
+  }
+
+  // Returns the request of an ack or TERM that waits for its confirmation.
+  std::optional<uint64_t> Answer(NatsClient& client, Chance& chance, ConsumerModel& consumer,
+                                 const Message& message) const {
+    constexpr Time kDelay = 200 * kMillisecond;
+    const std::string delayed = absl::StrCat(R"(-NAK {"delay":)", kDelay, "}");
+    const std::string text = written_at_ != kNever || !chance.OneIn(3)
+                                 ? "+ACK"
+                                 : chance.Pick<std::string>({"+TERM", "-NAK", delayed, "+WPI", ""});
+    Trace(client.Label(), absl::StrCat("answers ", message.StreamSequence(), " with '", text, "'"));
+    if (text.starts_with("-NAK"))
+      consumer.OnNak(message.StreamSequence(), Now() + (text == delayed ? kDelay : 0));
+    if (text == "+ACK" || text == "+TERM") {
+      consumer.OnAckOrTerm(message.StreamSequence(), text == "+ACK", Now());
+      if (!chance.OneIn(4)) return client.StartRequest(message.reply, text);
+    }
+    if (!text.empty()) client.Publish(message.reply, text);
+    return std::nullopt;
+  }
+
+  bool IsDrained(NatsClient& client, const std::string& name) const {
+    const Message info = client.Retry("$JS.API.CONSUMER.INFO.MODEL." + name, "");
+    const uint64_t open = info.Number("num_pending") + info.Number("num_ack_pending");
+    if (open > 0 && Now() > written_at_ + 120 * kSecond) Fail("a consumer is stuck", info.body);
+    return open == 0;
+  }
+
+  void CheckConsumers() {
+    if (has_dead_letters_) {
+      for (const Message& letter : ReadStream(world_, chance_, "DEAD")) {
+        ConsumerModel& consumer =
+            consumers_.at(ToNumber(letter.Header("Martlet-Consumer").substr(1)));
+        const uint64_t sequence = ToNumber(letter.Header("Nats-Sequence"));
+        stream_.CheckContent(sequence, letter.Header("Nats-Subject"), letter);
+        FailIfBroken(consumer.CheckDeadLetter(sequence), consumer, sequence);
+      }
+    }
+    for (ConsumerModel& consumer : consumers_) {
+      for (uint64_t sequence = 1; sequence <= stream_.model().last(); ++sequence)
+        FailIfBroken(consumer.CheckEnd(sequence, Now()), consumer, sequence);
+    }
+  }
+
+  void CheckBackup() {
+    if (world_.moved_streams.contains("MODEL")) return;  // the move may not be over
+    NatsClient client(world_, chance_, "backup", "app",
+                      &world_.PickNode(chance_, world_.deployment.home));
+    std::vector<std::string> chunks;
+    client.Subscribe("backup", [&](const Message& chunk) {
+      chunks.push_back(chunk.body);
+      if (!chunk.reply.empty()) client.Publish(chunk.reply, "");
+    });
+    const Message backup = client.Retry("$JS.API.STREAM.SNAPSHOT.MODEL",
+                                        R"({"deliver_subject":"backup","chunk_size":16384})");
+    if (!client.Await(kTimeout, [&] { return !chunks.empty() && chunks.back().empty(); }))
+      Fail("a backup does not end", client.Label());
+    client.Retry("$JS.API.STREAM.DELETE.MODEL", "");
+    const Message restore = client.Retry(
+        "$JS.API.STREAM.RESTORE.MODEL",
+        absl::Substitute(R"({"config":$0,"state":$1})", JsonField(backup.body, "config"),
+                         JsonField(backup.body, "state")));
+    for (const std::string& chunk : chunks)
+      client.Retry(JsonField(restore.body, "deliver_subject"), chunk);
+    for (const ConsumerModel& consumer : consumers_) {
+      const std::string& name = consumer.settings().name;
+      if (!IsDrained(client, name)) Fail("a restored consumer has lost its acks", name);
+      client.Retry("$JS.API.CONSUMER.DELETE.MODEL." + name, "");
+    }
+    stream_.CheckAll("restored");
+  }
+
+  World& world_;
+  Chance& chance_;
+  const bool has_dead_letters_ = chance_.OneIn(2);
+  ModelledStream stream_{world_, chance_};
+  std::deque<ConsumerModel> consumers_;
+  Time written_at_ = kNever;
+};
+
+}  // namespace
+
+void RunModel(World& world, Chance& chance) { ModelWorkload(world, chance).Run(); }
+
+}  // namespace martlet::simulator
