@@ -398,6 +398,7 @@ TEST_F(Repair, TheOnlyReplicaForgetsTheIdOfALostMessageButNotOfARemovedOne) {
   Stop(holder);
   Spoil(IndexOf(holder), 2000);
   ASSERT_TRUE(world_.StartAll());
+  EXPECT_FALSE(Get(kCount + 152));
   EXPECT_EQ(put(2000).Number("seq"), kCount + 153);
 }
 
