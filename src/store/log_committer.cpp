@@ -339,7 +339,7 @@ void LogCommitter::NoteWaste(LogBlock& block) {
 }
 
 void LogCommitter::FindWaste(bool with_first) {
-  scrub_due_ = !unscrubbed_.empty();
+  RetryScrub();
   indexer_->FindOutdated(with_first);
   for (size_t at = 0; at + 1 < blocks_.size(); ++at) {
     const LogBlock& block = blocks_[at];

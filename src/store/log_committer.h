@@ -72,6 +72,8 @@ class LogCommitter {
     unscrubbed_.insert(block.first);
     scrub_due_ = true;
   }
+  /// The same for those in which that has failed.
+  void RetryScrub() { scrub_due_ = !unscrubbed_.empty(); }
   /// A full block has got a new file outside of a commit.
   void OnReplaced(LogBlock& block) { indexer_->IndexNow(block, unscrubbed_.empty()); }
   /// Lists the full blocks that waste space for TidyUp(); the first only `with_first`.

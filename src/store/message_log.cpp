@@ -218,7 +218,7 @@ std::vector<uint64_t> MessageLog::ScanDeadlines(int64_t now_ns, int64_t retry_ns
 
 void MessageLog::PlanErasure(uint64_t sequence) {
   const Subject* const subject = files_ == nullptr ? nullptr : PrepareRemoval(sequence);
-  if (subject == nullptr) return;
+  if (subject == nullptr) return committer_.RetryScrub();  // the request may be a retry
   to_erase_ = sequence;
   // A section has nothing of a message but its subject, which others may keep there anyway.
   const Section* const section = pager().FindSection(sequence);

@@ -127,6 +127,17 @@ TEST_P(Space, AFailedErasureIsCompletedAfterARestart) {
   EXPECT_EQ(log().state().messages, 3U);
 }
 
+TEST_P(Space, TheRetryOfAFailedErasureCompletesIt) {
+  const auto erase = [&] { return world().Ask("$JS.API.STREAM.MSG.DELETE.S", R"({"seq":2})"); };
+  Create("S");
+  Fill(3, 1);
+  disk().set_fault([](const std::string& path) { return path.ends_with(".new"); });
+  EXPECT_THAT(erase(), testing::HasSubstr("10077"));
+  disk().Heal();
+  EXPECT_THAT(erase(), testing::HasSubstr("not found"));
+  EXPECT_TRUE(log().is_erased());
+}
+
 TEST_P(Space, AllStreamsShareOneCacheAndIdleOnesLeaveIt) {
   constexpr int kStreams = 40;
   const auto cached = [&] {
