@@ -87,6 +87,7 @@ void ReplicaRepair::Ask() {
   if (*bytes == 0) {
     replica_.Report(base::LogLevel::kWarning,
                     "cannot be repaired now: the server is near its memory limit");
+    RetryLater();
     return replica_.damage.LeaveRepairToOthers();
   }
   pass_->request.bytes = std::min(*bytes / replicas, pass_->pace.bytes());
@@ -160,7 +161,8 @@ void ReplicaRepair::Finish() {
   const LogTotals& expected = replica_.store().head().totals;
   const store::LogState& found = pass_->draft->log()->state();
   store::LoadReport lost = pass_->lost;
-  const bool lacks_others = found.messages + lost.lost_count < expected.messages;
+  // Unlisted messages may be removed ones, which hide a lack from the count.
+  const bool lacks_others = pass_->unlisted || found.messages + lost.lost_count < expected.messages;
   AddGaps(pass_->open, *pass_->draft->log(), lost);
   const bool lacks_unlisted = pass_->unlisted && pass_->rules.leniency == Leniency::kNone;
   // Equal totals alone are no proof: a message that has returned may stand in for a lost one.
@@ -173,7 +175,7 @@ void ReplicaRepair::Finish() {
     if (!missing.empty()) return Await(missing);
   }
   // Only now is it worth the risk that removed messages return.
-  if (lacks_unlisted || (pass_->has_declined && lacks_others)) {
+  if (lacks_unlisted || (pass_->has_declined && !is_whole && lacks_others)) {
     DropPass();
     if (Begin()) pass_->rules.leniency = lacks_unlisted ? Leniency::kUnlisted : Leniency::kListed;
     return replica_.Poke();

@@ -113,15 +113,16 @@ bool ReplicaStore::Load() {
   is_loaded_ = store::CutLog(*files_->Blocks(), written_.last_sequence);
   if (!is_loaded_) return false;
   store::LoadReport report = log_->Load(context_.engine.LoadScratchBytes());
+  if (report.unreadable) return is_loaded_ = false;
   if (const uint64_t last = log_->state().last_sequence; last < written_.last_sequence)
     report.AddLost(last + 1, written_.last_sequence - last);
-  has_lost_synced_ = report.has_lost_inside && !report.unreadable;
+  has_lost_synced_ = report.has_lost_inside;
   // Later writes hide the damage from the next load.
   if (!head_.damaged) lost_at_load_.clear();
   lost_at_load_.insert(lost_at_load_.end(), report.lost_ranges.begin(), report.lost_ranges.end());
   lost_at_load_ = store::UnitedRanges(std::move(lost_at_load_));
   loaded_last_ = log_->state().last_sequence;
-  is_loaded_ = !report.unreadable && LoadIds();
+  is_loaded_ = LoadIds();
   return is_loaded_ && ApplyUnwritten();
 }
 
