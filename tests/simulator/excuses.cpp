@@ -38,6 +38,8 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     // A Raft connection whose first byte is late is taken for a route.
     {"authentication error", Cause::kAnyFailure},
     {"the stream has no identifier", Cause::kAnyFailure},
+    // A large commit bypasses the journal, and can be torn before it is acknowledged.
+    {"were being written in a crash", Cause::kPowerCut},
     {"no space left on device", Cause::kFullDisk},
     {"input/output error", Cause::kDiskErrors},
     {"has a damaged file, with message", Cause::kDiskErrors},

@@ -13,6 +13,7 @@ inline constexpr Time kRecoveryTime = 20 * kSecond;
 
 enum class Cause : uint8_t {
   kAnyFailure,
+  kPowerCut,
   kFullDisk,
   kDiskErrors,
   kDamagedBlock,

@@ -73,6 +73,7 @@ void Node::Stop(int signal) {
 }
 
 void Node::CutPower() {
+  NoteCause(Cause::kPowerCut, host, kNever);  // each later start finds what it has torn
   host.has_power = false;
   Stop(SIGKILL);
   host.disk.CutPower();
