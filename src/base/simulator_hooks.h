@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include "base/check.h"
+
 namespace martlet::base {
 
 enum class Size : uint8_t { kBlock, kJournal, kCache, kRaftSegment, kKeptEntries };
@@ -23,3 +25,7 @@ inline void RareState(const char* name) {
 }
 
 }  // namespace martlet::base
+
+/// A CHECK() that is too costly for production, or that a peer with a fault could make fail.
+#define SIMULATOR_CHECK(condition) \
+  CHECK(::martlet::base::OnSimulatedState == nullptr || (condition))
