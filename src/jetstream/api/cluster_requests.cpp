@@ -77,8 +77,7 @@ void Redeclare(const ApiRequest& request, const Assignment& lost, StreamConfig c
   Cluster& cluster = *context.engine.cluster;
   Assignment stream = Redeclared(lost, std::move(config), context.now());
   ApiError error = request.account.CheckRoomInCluster(stream.config);
-  if (!error)
-    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error) error = cluster.servers().PlaceNew(stream);
   if (error) return answer.Fail(error);
   // The placer has taken it for a move.
   stream.former.clear();
@@ -167,10 +166,8 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
   if (DeferForServers(request, config.replicas, answer)) return;
   Assignment stream = {
       .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
-  cluster.servers().AwaitUpgrades(stream);
   ApiError error = request.account.CheckRoomInCluster(stream.config);
-  if (!error)
-    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error) error = cluster.servers().PlaceNew(stream);
   if (!error) error = Assign(cluster, stream);
   error ? answer.Fail(error) : LeaveToLeader(request, stream, answer);
 }

@@ -207,8 +207,7 @@ ApiError MoveSteps::ApplyInCluster(const Change& change) {
   }
   Assignment stream = {.key = change.key, .created_ns = change.created_ns, .config = *change.after};
   ApiError error = engine_.find_account(change.key.account)->CheckRoomInCluster(stream.config);
-  if (!error)
-    error = cluster.servers().MakePlacer().Found(stream, cluster.meta_leader().NewGroupId());
+  if (!error) error = cluster.servers().PlaceNew(stream);
   return error ? error : Assign(cluster, std::move(stream));
 }
 

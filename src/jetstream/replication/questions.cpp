@@ -129,6 +129,9 @@ note::AccountUsage Questions::Usage(const std::string& account) {
 }
 
 void Questions::OnQuestion(ServerId from, note::Question question) {
+  // A ping does not wait behind surveys.
+  if (question.kind == note::Question::Kind::kProgress && question.names.empty())
+    return cluster_.notes().Send(from, note::Answer{question.token});
   if (queued_ >= kQuestionsMax) return;
   ++queued_;
   cluster_.engine()

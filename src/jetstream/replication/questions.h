@@ -27,6 +27,10 @@ class Questions {
   /// Suspends the calling turn until those of the servers that are online have answered, for two
   /// seconds at most.
   Answers Ask(const std::vector<ServerId>& servers, note::Question question);
+  /// Ask() about no stream.
+  void Ping(const std::vector<ServerId>& servers) {
+    Ask(servers, {.kind = note::Question::Kind::kProgress});
+  }
   /// As Survey(), from the leaders of the streams.
   std::vector<std::optional<std::string>> Describe(const std::string& account,
                                                    const std::vector<std::string>& names);

@@ -73,6 +73,25 @@ void ServerRoster::AwaitUpgrades(const Assignment& stream) const {
     engine_.Await(awaits_upgrades_until_ - now, [&] { return fits({}) || !fits(Leaving()); });
 }
 
+// A server that has just died still seems online. A stream that needs all its replicas would be
+// offline from its start, so their servers must answer first.
+ApiError ServerRoster::PlaceNew(Assignment& stream) const {
+  for (size_t tries = 0; tries <= cluster_.state().servers().size(); ++tries) {
+    AwaitUpgrades(stream);
+    Assignment placed = stream;
+    if (ApiError error = MakePlacer().Found(placed, cluster_.meta_leader().NewGroupId()))
+      return error;
+    std::vector<ServerId> needed;
+    if (placed.peers.size() <= 2) needed = placed.Servers();
+    std::erase(needed, cluster_.self());
+    cluster_.questions().Ping(needed);
+    if (!std::ranges::all_of(needed, [this](ServerId id) { return IsOnline(id); })) continue;
+    stream = std::move(placed);
+    return {};
+  }
+  return NoCluster();
+}
+
 Placer ServerRoster::MakePlacer(std::set<ServerId> online) const {
   const Settings& settings = engine_.settings;
   std::map<ServerId, Placer::Used> used;

@@ -61,6 +61,8 @@ class ServerRoster {
   /// the calling turn until that is back from its upgrade, but not beyond kUpgradeMs after its
   /// start.
   void AwaitUpgrades(const Assignment& stream) const;
+  /// Placer::Found() with a new group. It may suspend the calling turn.
+  ApiError PlaceNew(Assignment& stream) const;
 
   /// Only the first shard takes it, and shares it.
   void SetReachable(const std::vector<ServerId>& servers);

@@ -53,12 +53,32 @@ void SendProbes(const World& world, NatsClient& client, bool victim_leads,
   }
 }
 
+// The victim still seems online, but must not get the only replica of a new stream.
+void CreateAfterFailures(World& world, Chance& chance, Node& node) {
+  for (NatsClient client(world, chance, "late-creator", "app", &node); world.is_running();
+       client.Idle(10 * kMillisecond)) {
+    if (world.failing_since == kNever || Now() > world.failing_since + 100 * kMillisecond) continue;
+    const Time failed_at = world.failing_since;
+    const std::string name = absl::StrCat("LATE", Now());
+    const std::string subject = "$JS.API.STREAM.CREATE." + name;
+    if (client.Retry(subject, World::Stream{name, R"("storage":"file")"}.Config(1), {10118})
+                .Error() != 0 &&
+        world.failing_since == failed_at)
+      Fail("a new stream is placed on a failed server", name);
+    client.Retry("$JS.API.STREAM.DELETE." + name, "", {kStreamNotFound});
+  }
+}
+
 }  // namespace
 
 void RunFailover(World& world, Chance& chance) {
   const std::vector<Node*>& home = world.deployment.home;
   if (world.victim == nullptr || world.failure == Failure::kSlowLinks) return;
-  NatsClient client(world, chance, "prober", "app", home[home[2] == world.victim ? 1 : 2]);
+  Node& node = *home[home[2] == world.victim ? 1 : 2];
+  Tasks creator(chance);
+  if (world.IsSpared(node))
+    creator.Start([&](Chance& own) { CreateAfterFailures(world, own, node); });
+  NatsClient client(world, chance, "prober", "app", &node);
   const auto leader_since = [&](const char* verb, const std::string& body) {
     return JsonField(client.Retry(absl::StrCat("$JS.API.STREAM.", verb, ".PROBE"), body).body,
                      "cluster.leader_since");
@@ -73,6 +93,7 @@ void RunFailover(World& world, Chance& chance) {
     if (!before.empty() && leader_since("INFO", "") != before)
       Fail("a broken link deposes a leader", before);
   }
+  creator.JoinAll();
 }
 
 }  // namespace martlet::simulator

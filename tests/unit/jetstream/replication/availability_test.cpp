@@ -205,6 +205,24 @@ TEST(Creation, IsAnsweredEachTimeThatAClientRepeatsIt) {
   EXPECT_EQ(answers, 3);
 }
 
+TEST(Creation, AvoidsAServerThatHasJustFallenSilent) {
+  for (const char* const replicas : {"1", "2"}) {
+    for (size_t silent = 1; silent < 3; ++silent) {
+      ClusterWorld world(1, 3);
+      ASSERT_TRUE(world.StartAll());
+      world.Pass(4000);
+      world.servers[silent].PauseUntil(world.now() + 60'000);
+      // The emptiest server comes first, so one of them would go there.
+      for (const std::string name : {"A", "B", "C"}) {
+        const auto answer =
+            world.Ask("$JS.API.STREAM.CREATE." + name,
+                      R"({"name":")" + name + R"(","num_replicas":)" + replicas + "}");
+        EXPECT_TRUE(answer.Has("did_create")) << replicas << " " << silent << answer.body;
+      }
+    }
+  }
+}
+
 TEST(Creation, IsAnsweredOnceWheneverAMemberRestarts) {
   for (size_t member = 0; member < 3; ++member) {
     for (uint64_t delay_ms = 0; delay_ms < 40; delay_ms += 2) {
