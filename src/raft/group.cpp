@@ -30,6 +30,19 @@ bool Contradicts(const MemberLog& log, const Position& position) {
          !log.entries.Has(position.index, position.term);
 }
 
+// Of a member that runs. `written` has no lower bound: it goes back to move or repeat entries.
+void CheckLogOrder(const MemberLog& log) {
+  SIMULATOR_CHECK(log.entries.base() <= log.applied);
+  SIMULATOR_CHECK(log.checkpoint <= log.applied);
+  SIMULATOR_CHECK(log.applied <= log.commit);
+  SIMULATOR_CHECK(log.applied <= log.persisted);
+  SIMULATOR_CHECK(log.durable_commit <= log.commit);
+  SIMULATOR_CHECK(log.persisted <= log.entries.last());
+  SIMULATOR_CHECK(log.written <= log.entries.last());
+  SIMULATOR_CHECK(log.entries.TermAt(log.entries.last()) <= log.term);
+  SIMULATOR_CHECK(log.durable_version <= log.version);
+}
+
 }  // namespace
 
 Group::Group(Node& node, GroupOptions options, std::shared_ptr<MemberLog> log)
@@ -49,6 +62,7 @@ Group::~Group() {
 }
 
 void Group::Begin() {
+  CHECK(!log_->open);
   log_->open = true;
   if (log_->lost && Follows(Rule::kRetireLostMember)) return Fail("its log is damaged");
   if (applied_.index < log_->entries.base() || Contradicts(*log_, applied_)) {
@@ -230,6 +244,7 @@ void Group::ApplyChange(const Entry& entry) {
 
 void Group::Checkpointed(const Position& position) {
   if (failed()) return;
+  SIMULATOR_CHECK(position.index <= applied_.index);
   log_->checkpoint = std::max(log_->checkpoint, std::min(position.index, applied_.index));
   log_->pressed = told_.wants_checkpoint = false;
   if (!in_memory_) node_.log_->NoteCheckpoint();
@@ -252,6 +267,8 @@ void Group::Install(const Position& position) {
   if (failed()) return;
   if (Contradicts(*log_, position)) return Fail("a copy contradicts its log");
   if (position.index == applied_.index) return Checkpointed(position);
+  SIMULATOR_CHECK(position.term >= applied_.term);
+  SIMULATOR_CHECK(position.members.Has(self()));
   const MemberId known_leader = is_leader() || position.term > term() ? 0 : leader();
   base::RareState("a copy is installed");
   applied_ = position;
@@ -324,6 +341,8 @@ void Group::Settle() {
   }
   if (failed()) return;
   kept_.Trim();
+  CheckLogOrder(*log_);
+  SIMULATOR_CHECK(core_persisted_ == log_->persisted);
   outbox_.TellCommit();
   Tell();
 }
@@ -347,9 +366,11 @@ bool Group::Run(CoreCommand command, const std::vector<EntryPtr>& offered) {
   }
   Store(outcome, offered);
   ShowStep(MemberStep::kRan, *this, *log_);
+  SIMULATOR_CHECK(outcome.read <= read_);
   confirmed_read_ = std::max(confirmed_read_, outcome.read);
   for (size_t i = 0; i < outcome.peer_count; ++i) {
     if (Other* other = others_.Find(outcome.peers[i].id)) {
+      SIMULATOR_CHECK(outcome.peers[i].matched <= last_index());
       other->matched = outcome.peers[i].matched;
       other->copies = outcome.peers[i].copies;
     }
@@ -365,6 +386,7 @@ void Group::Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offer
   CHECK(term() > log.term || log.vote == 0 || log.vote == status_.vote);
   if (outcome.added > 0) {
     CHECK(outcome.first_added > log.commit);
+    SIMULATOR_CHECK(!is_leader() || outcome.first_added == last_index() + 1);
     if (outcome.first_added <= last_index()) base::RareState("entries are replaced");
     log.CutAt(outcome.first_added);
     core_persisted_ = std::min(core_persisted_, log.persisted);
@@ -374,7 +396,14 @@ void Group::Store(const CoreOutcome& outcome, const std::vector<EntryPtr>& offer
     if (offered.empty()) {
       log.entries.Append(std::make_shared<const Entry>(Entry{outcome.first_added, term()}));
     }
+    SIMULATOR_CHECK(last_index() + 1 == outcome.first_added + outcome.added);
   }
+  CHECK(committed() <= last_index());
+  SIMULATOR_CHECK(!is_leader() || status_.vote == self());
+  SIMULATOR_CHECK(!is_leader() || last_term() == term());
+  // An entry of an earlier term can be replaced even though a majority has it.
+  SIMULATOR_CHECK(!is_leader() || committed() == log.commit ||
+                  log.entries.TermAt(committed()) == term());
   bool vital = log.term != term() || log.vote != status_.vote;
   for (uint64_t index = std::max(log.commit, log.entries.base()); index < committed(); ++index) {
     vital |=

@@ -3,6 +3,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "raft/group.h"
 #include "raft/node.h"
 #include "raft/simulator_hook.h"
@@ -20,6 +22,10 @@ Message GroupOutbox::MessageTo(MemberId to, MessageKind kind) const {
 
 void GroupOutbox::Emit(const PlainMessage& plain) {
   ShowStep(MemberStep::kDecided, group_, *group_.log_, &plain);
+  SIMULATOR_CHECK(plain.kind != MessageKind::kVoteAnswer || plain.reject ||
+                  group_.log_->vote == plain.to);
+  CHECK(plain.count == 0 || plain.index >= group_.log_->entries.base());
+  CHECK(plain.count == 0 || plain.index + plain.count <= group_.last_index());
   Message message{group_.id(), plain};
   message.entries.reserve(plain.count);
   for (uint64_t i = 1; i <= plain.count; ++i) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "raft/group.h"
 #include "raft/node.h"
 
@@ -32,6 +33,8 @@ void KeptEntries::Trim() {
 }
 
 void KeptEntries::DropThrough(uint64_t index) {
+  CHECK(index <= group_.applied_.index);
+  CHECK(bytes_ <= group_.node_.kept_bytes_);
   group_.log_->entries.DropThrough(index);
   group_.node_.kept_bytes_ -= bytes_;
   bytes_ = group_.log_->entries.Weight(group_.log_->entries.base(), group_.applied_.index);

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
+
 namespace martlet::raft {
 namespace {
 
@@ -89,6 +92,7 @@ uint64_t Link::Fill(uint64_t now, std::string& frame, Dropped& carried) {
     }
     bulk_weight_ -= bulk.weight;
     bulk_.pop_front();
+    CHECK(bulk_.empty() == (bulk_weight_ == 0));
   }
   if (long_ && !blocked_) {
     if (!fits(kRecordHeadBytesMax + 1)) return 0;
@@ -113,6 +117,7 @@ bool Link::Flush(uint64_t now, std::string& frame, absl::FunctionRef<bool(std::s
     const size_t dropped_before = dropped.size();
     frame.assign(FrameHead::kBytes, '\0');
     const uint64_t piece_bytes = Fill(now, frame, dropped);
+    SIMULATOR_CHECK(frame.size() <= frame_bytes_);
     ++head_.number;
     FinishFrame(head_, frame);
     sent_ = now;
@@ -128,6 +133,7 @@ bool Link::Flush(uint64_t now, std::string& frame, absl::FunctionRef<bool(std::s
     dropped.resize(dropped_before);
     if (piece_bytes == 0) continue;
     long_->sent += piece_bytes;
+    CHECK(long_->sent <= long_->size());
     long_->moved = now;
     if (long_->sent == long_->size()) long_.reset();
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "raft/tuning.h"
 
 namespace martlet::raft {
@@ -67,16 +69,20 @@ std::vector<EntryPtr> TakeEntries(FieldReader& reader, uint64_t count, uint64_t 
 }
 
 void EntryRange::Append(EntryPtr entry) {
+  CHECK(entry->index == last() + 1);
+  SIMULATOR_CHECK(entry->term >= TermAt(last()));
   const uint64_t sum = Sum(last()) + WeightOf(*entry);
   slots_.push_back({std::move(entry), sum});
 }
 
 void EntryRange::DropBehind(uint64_t index) {
+  CHECK(index >= base_);
   while (last() > index) slots_.pop_back();
 }
 
 void EntryRange::DropThrough(uint64_t index) {
   for (; base_ < index; ++base_) {
+    CHECK(!slots_.empty());
     base_term_ = slots_.front().entry->term;
     base_sum_ = slots_.front().sum;
     slots_.pop_front();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "raft/link.h"
 #include "raft/shared_log.h"
 
@@ -57,6 +58,7 @@ void Node::Close(Group& group, bool forget) {
   group.log_->open = false;
   if (forget && !group.in_memory_) log_->Forget(*group.log_);
   kept_bytes_ -= group.kept_.bytes();
+  CHECK(groups_.size() > 1 || kept_bytes_ == 0);
   if (group.timers_.is_listed()) std::erase(ticked_, &group);
   if (!relay_.is_first()) relay_.To(0).groups.emplace_back(group.id(), false);
   groups_.erase(group.id());
@@ -297,6 +299,9 @@ void Node::Tick() {
     if (!group->rests()) group->timers_.Tick();
   }
   std::erase_if(ticked_, [](Group* group) { return group->timers_.UnlistIfResting(); });
+  SIMULATOR_CHECK(std::ssize(ticked_) == std::ranges::count_if(groups_, [](const auto& it) {
+                    return !it.second->rests();
+                  }));
   bool has_frames = false;
   for (const auto& [server, link] : links_) {
     if (link->Silence(now_) == kMissedTicks) OnServerEvent(server, kMissedTicks);

@@ -3,11 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "raft/node.h"
 
 namespace martlet::raft {
 
 void Others::List(const Members& members, MemberId self) {
+  SIMULATOR_CHECK(std::ranges::is_sorted(members.voters));
+  SIMULATOR_CHECK(std::ranges::is_sorted(members.learners));
+  SIMULATOR_CHECK(std::ranges::find_first_of(members.voters, members.learners) ==
+                  members.voters.end());
   std::vector<Other> others;
   for (const bool votes : {true, false}) {
     for (const MemberId member : votes ? members.voters : members.learners) {

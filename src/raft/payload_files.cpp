@@ -3,6 +3,7 @@
 #include <charconv>
 #include <memory>
 
+#include "base/simulator_hooks.h"
 #include "store/store_format.h"
 
 namespace martlet::raft {
@@ -47,6 +48,7 @@ bool PayloadFiles::Write(uint64_t segment, const MemberLog& member, const Entry&
   has_format_ = has_format_ || store::RaiseFormat(disk_, store::Format::kRaftFiles);
   if (!has_format_) return false;
   const Name name = {segment, ++last_number_};
+  SIMULATOR_CHECK(!files_.contains(name));  // an owner may have a link to it
   files_.insert(name);
   unfinished_.push_back(name);
   std::string& bytes = payload_.file;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "store/store_format.h"
 
 namespace martlet::raft {
@@ -17,6 +19,13 @@ uint64_t FirstNeededSegment(const MemberLog& member) {
     if (span.last > member.checkpoint) return span.segment;
   }
   return kNever;
+}
+
+bool CanStartBehind(uint64_t segment, const MemberLog& member) {
+  return (member.vote_segment == 0 || member.vote_segment > segment) &&
+         std::ranges::all_of(member.spans, [&](const MemberLog::Span& span) {
+           return span.segment > segment || span.last <= member.checkpoint;
+         });
 }
 
 }  // namespace
@@ -51,6 +60,7 @@ SharedLog::MemberPtr SharedLog::Open(GroupId group, MemberId id, bool has_state)
 }
 
 void SharedLog::Forget(MemberLog& member) {
+  CHECK(!member.open);
   if (std::exchange(member.forgotten, true)) return;
   state_changed_ |= member.listed;
   may_free_ = true;
@@ -74,6 +84,7 @@ void SharedLog::ForgetAllBut(const std::vector<GroupId>& groups) {
 }
 
 void SharedLog::Queue(const MemberPtr& member) {
+  CHECK(!member->forgotten);  // or the change would never be written
   quiet_ticks_ = 0;
   Enqueue(member);
 }
@@ -130,6 +141,7 @@ bool SharedLog::MakeDirectory() {
 }
 
 void SharedLog::NoteRecord(MemberLog& member, const LogRecord& record, uint64_t segment) {
+  SIMULATOR_CHECK(segment >= member.vote_segment);
   member.vote_segment = segment;
   for (MemberLog::Span& span : member.spans) span.last = std::min(span.last, record.after);
   std::erase_if(member.spans, [&](const auto& span) { return span.last <= member.checkpoint; });
@@ -152,6 +164,7 @@ std::unique_ptr<store::File> SharedLog::ReuseSpare(uint64_t number) {
 }
 
 bool SharedLog::BeginSegment() {
+  SIMULATOR_CHECK(batches_.empty());  // they count for the last segment
   // A disk that keeps failing gets no new file for each try.
   if (file_ != nullptr && segments_.back().bytes == 0) {
     wants_segment_ = false;
@@ -180,6 +193,8 @@ bool SharedLog::BeginSegment() {
 bool SharedLog::SaveState() {
   LogState state{secret_, next_segment_, next_segment_, next_batch_, members_unknown_};
   if (!segments_.empty()) {
+    // A start takes a gap for damage.
+    SIMULATOR_CHECK(segments_.front().number + segments_.size() == next_segment_);
     state.first_segment = segments_.front().number;
     state.first_batch = segments_.front().first_batch;
   }
@@ -211,6 +226,7 @@ uint64_t SharedLog::PressedBelow() const {
 
 // Finds the segments that can go, and moves forward what keeps those that must.
 void SharedLog::Review() {
+  CHECK(!is_writing());  // the spans lack what is in flight
   review_due_ = false;
   // Until this start has written a batch, the last one of the previous start may not be durable.
   if (file_ == nullptr || segments_.back().bytes == 0) return;
@@ -250,6 +266,10 @@ bool SharedLog::FreeSegments() {
   std::vector<uint64_t> freed;
   const Segment oldest = segments_.empty() ? Segment() : segments_.front();
   for (; !segments_.empty() && segments_.front().number < free_below_; segments_.pop_front()) {
+    CHECK(segments_.size() > 1);
+    SIMULATOR_CHECK(std::ranges::all_of(members_, [&](const auto& it) {
+      return CanStartBehind(segments_.front().number, *it.second);
+    }));
     freed.push_back(segments_.front().number);
     state_changed_ = true;
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "raft/shared_log.h"
 
 namespace martlet::raft {
@@ -81,6 +82,7 @@ bool SharedLog::Compact() {
 
 // Without a state, what is left of the segments would pass for a log that has lost its list.
 bool SharedLog::Destroy() {
+  SIMULATOR_CHECK(members_.empty());
   members_unknown_ = false;
   if (!SaveState()) return false;
   if (spare_.number != 0) leftovers_.insert(spare_.number);

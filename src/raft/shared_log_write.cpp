@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "raft/shared_log.h"
 #include "store/store_format.h"
 #include "store/zeros_ahead.h"
@@ -17,6 +19,9 @@ constexpr uint64_t kLogRecordBytesMax = 128;  // without entries; also for the h
 LogRecord NextRecord(const MemberLog& member) {
   const EntryRange& entries = member.entries;
   const uint64_t after = std::max(member.written, entries.base());
+  CHECK(after <= entries.last());
+  SIMULATOR_CHECK(member.commit <= entries.last());
+  SIMULATOR_CHECK(!member.lost);
   LogRecord record{member.group,  member.id, member.term,          member.vote,
                    member.commit, after,     entries.TermAt(after)};
   record.entries.reserve(entries.last() - after);
@@ -86,9 +91,11 @@ bool SharedLog::WriteQueued() {
 }
 
 SharedLog::Batch& SharedLog::TakeQueue() {
+  CHECK(batches_.size() < kBatchesInFlightMax);
   Batch& batch = batches_.emplace_back(Batch{std::exchange(queue_, {})});
   std::erase_if(batch.members, [](const MemberPtr& member) { return member->forgotten; });
   for (const MemberPtr& member : batch.members) {
+    CHECK(member->queued);  // or it is in the queue twice
     batch.records.push_back(NextRecord(*member));
     batch.versions.push_back(member->version);
     member->written = member->entries.last();
@@ -124,11 +131,14 @@ bool SharedLog::WriteBatch(Batch& batch) {
   Segment& segment = segments_.back();
   const uint64_t overlap = batch.overlap = batches_.size() - 1;
   const uint64_t offset = overlap == 0 ? segment.bytes : batches_[overlap - 1].end;
+  CHECK(offset % store::kPageBytes == 0);
   segment.has_overlap |= overlap > 0;
   std::string pages = std::exchange(encoded_, {});
   EncodeBatch(next_batch_ + overlap, batch.records, {secret_, segment.number, offset},
               disk_.cipher(), pages, overlap);
   batch.end = offset + pages.size();
+  // The zeros of one batch could otherwise overwrite another.
+  SIMULATOR_CHECK(overlap == 0 || batch.end <= file_bytes_);
   if (batch.end > file_bytes_ && batch.end < tuning_.segment_bytes)
     pages.resize(pages.size() +
                  store::ZerosAhead(pages.size(), batch.end, disk_.SyncMicroseconds()));
@@ -158,6 +168,7 @@ void SharedLog::FinishBatches() {
 }
 
 void SharedLog::OnDurable(const Batch& batch) {
+  SIMULATOR_CHECK(batch.end > segments_.back().bytes);
   segments_.back().bytes = batch.end;
   ++next_batch_;
   // With others in flight, an empty batch has not shown that they were whole.
@@ -168,6 +179,7 @@ void SharedLog::OnDurable(const Batch& batch) {
     MemberLog& member = *batch.members[i];
     const LogRecord& record = batch.records[i];
     NoteRecord(member, record, segments_.back().number);
+    CHECK(batch.versions[i] >= member.durable_version);
     member.durable_version = batch.versions[i];
     member.durable_commit = std::max(member.durable_commit, record.commit);
     // Another leader may have replaced these entries during the write.
