@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/member_steps.h"
 #include "jetstream/replication/replica.h"
@@ -17,6 +18,30 @@ namespace {
 
 // A rescue raises the upper half and draws the lower one. The groups of streams have the top bit.
 constexpr GroupId kFirstMetaGroup = 1;
+
+bool HasOneIssuedMemberPerServer(const Assignment& stream) {
+  const auto is_sound = [&](const Peer& peer) {
+    const uint64_t number = peer.member - raft::MemberOf(peer.server(), 0);
+    return stream.On(peer.server()) == &peer && number > 0 && number <= stream.members_made;
+  };
+  return std::ranges::all_of(stream.peers, is_sound) &&
+         std::ranges::all_of(stream.leaving, is_sound);
+}
+
+// Applying a change decides nothing, so a mistake would reach every server.
+void CheckProposed(const Assignment& stream, const Assignment* before) {
+  SIMULATOR_CHECK((stream.group & kStreamGroupBit) != 0);
+  SIMULATOR_CHECK(!stream.peers.empty());
+  SIMULATOR_CHECK(HasOneIssuedMemberPerServer(stream));
+  SIMULATOR_CHECK(stream.seeded ? stream.first.size() == 1 : !stream.first.empty());
+  SIMULATOR_CHECK(std::ranges::is_sorted(stream.voters));
+  SIMULATOR_CHECK(std::ranges::is_sorted(stream.durables, {}, &ConsumerConfig::durable));
+  if (before == nullptr || before->group != stream.group) return;
+  SIMULATOR_CHECK(stream.created_ns == before->created_ns);
+  SIMULATOR_CHECK(stream.first == before->first);
+  SIMULATOR_CHECK(stream.members_made >= before->members_made);
+  SIMULATOR_CHECK(stream.config_version >= before->config_version);
+}
 
 }  // namespace
 
@@ -201,6 +226,7 @@ bool MetaGroup::Save() {
   if (!has_state() || is_malformed_) return true;
   MemberRecord member = {.group = group_->id(), .id = group_->self()};
   member.set_position(group_->applied());
+  SIMULATOR_CHECK(member.index >= saved_index_ || !group_->failure().empty());
   if (member.index != saved_index_) {
     const int64_t began_ns = engine_.ReadClock();
     if (!Write(member, state_.Whole(), false)) return false;
@@ -239,6 +265,8 @@ void MetaGroup::ApplyCommitted() {
     if (is_malformed_) {
       cluster_.syncs().ReportOnce({}, "JetStream cannot read an entry of the meta group");
     } else {
+      // Otherwise its leader has decided on another state than this one.
+      SIMULATOR_CHECK(change.revision == state_.revision() + 1);
       // After a kill, 0.2.0 would find these only in a checkpoint.
       has_unsaved_durables_ |= !change.durables.empty();
       cluster_.shared_meta().Apply(std::move(change));
@@ -251,6 +279,8 @@ bool MetaGroup::Propose(MetaChange change) {
   if (!LeadsIn(term)) return false;
   change.revision = state_.revision() + 1;
   for (Assignment& stream : change.streams) stream.revision = change.revision;
+  for (const Assignment& stream : change.streams)
+    CheckProposed(stream, state_.Find(stream.key).get());
   const uint64_t index = group_->Propose(ToWire(change));
   if (index == 0) return false;
   for (; LeadsIn(term); waiting_.Wait()) {

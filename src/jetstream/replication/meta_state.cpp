@@ -5,8 +5,32 @@
 #include <absl/strings/match.h>
 
 #include "auth/nkey.h"
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 
 namespace martlet::jetstream {
+namespace {
+
+template <class Selects>
+bool ListsExactly(const std::set<StreamKey>& keys, const MetaState::Streams& streams,
+                  Selects selects) {
+  auto key = keys.begin();
+  for (const auto& [name, stream] : streams) {
+    if (selects(*stream) && (key == keys.end() || *key++ != name)) return false;
+  }
+  return key == keys.end();
+}
+
+bool LacksPeers(const Assignment& stream) {
+  return std::ssize(stream.peers) < stream.config.replicas;
+}
+
+int64_t CountStreamsOn(ServerId server, const MetaState::Streams& streams) {
+  return std::ranges::count_if(streams,
+                               [&](const auto& one) { return one.second->On(server) != nullptr; });
+}
+
+}  // namespace
 
 bool ServerRecord::HasTag(const std::string& tag) const {
   return std::ranges::any_of(
@@ -146,9 +170,15 @@ void MetaState::Apply(const MetaDelta& delta) {
     Count(*stream, 1);
     if (keeps_catalogs) CatalogOf(stream->key.account).List(stream->config, stream->declared_ns());
     if (stream->is_stranded()) stranded_.insert(stream->key);
-    if (std::ssize(stream->peers) < stream->config.replicas) incomplete_.insert(stream->key);
+    if (LacksPeers(*stream)) incomplete_.insert(stream->key);
     streams_[stream->key] = stream;
   }
+  SIMULATOR_CHECK(
+      ListsExactly(stranded_, streams_, [](const Assignment& one) { return one.is_stranded(); }));
+  SIMULATOR_CHECK(ListsExactly(incomplete_, streams_, LacksPeers));
+  SIMULATOR_CHECK(std::ranges::all_of(loads_, [&](const auto& one) {
+    return one.second.streams == CountStreamsOn(one.first, streams_);
+  }));
 }
 
 MetaDelta MetaState::Snapshot() const {
@@ -177,6 +207,8 @@ void MetaState::Count(const Assignment& stream, int64_t sign) {
     load.streams += sign;
     if (stream.config.replicas > 1) load.replicated += sign;
     (stream.in_memory() ? load.reserved_memory : load.reserved_store) += sign * bytes;
+    CHECK(load.replicated >= 0 && load.replicated <= load.streams);
+    SIMULATOR_CHECK(load.streams > 0 || (load.reserved_memory == 0 && load.reserved_store == 0));
   }
   if (!stream.peers.empty()) loads_[stream.peers.front().server()].first_peer += sign;
 }
