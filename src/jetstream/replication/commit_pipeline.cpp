@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 
 namespace martlet::jetstream {
 
@@ -48,6 +49,8 @@ bool CommitPipeline::Propose(uint64_t now) {
 }
 
 bool CommitPipeline::Release() {
+  // Another leader's commit index says nothing about these entries.
+  SIMULATOR_CHECK(group_.is_leader());
   const Ticket last = window_.Advance(group_.committed(), group_.confirmed_read());
   if (last != 0) outbox_.Release(last);
   if (last != 0 && window_.empty()) context_.pace.OnAnswered(context_.timers.now());

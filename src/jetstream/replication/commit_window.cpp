@@ -1,12 +1,15 @@
 #include "jetstream/replication/commit_window.h"
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 
 namespace martlet::jetstream {
 
 Ticket CommitWindow::Add(const Batch& batch, uint64_t now) {
   CHECK(!is_full());
   CHECK(empty() || batch.index >= waiting_.back().index + (batch.entry_bytes > 0 ? 1 : 0));
+  SIMULATOR_CHECK(batch.read_round == 0 || empty() ||
+                  batch.read_round > waiting_.back().read_round);
   waiting_.push_back(batch);
   bytes_ += batch.entry_bytes + batch.answer_bytes;
   unapplied_bytes_ += batch.entry_bytes;
@@ -23,6 +26,7 @@ Ticket CommitWindow::Advance(uint64_t committed, uint64_t confirmed_round) {
   }
   if (end == waiting_.begin()) return 0;
   waiting_.erase(waiting_.begin(), end);
+  CHECK(!empty() || bytes_ == 0);
   return released_;
 }
 

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -106,6 +108,8 @@ void IncomingTransfer::Confirm(note::Transfer::Step step) {
 void IncomingTransfer::Work() {
   if (state_ == nullptr) return;
   State& state = *state_;
+  CHECK(takes_copies_ == (state.phase != Phase::kUnmarking));
+  SIMULATOR_CHECK(replica_.leads() == (state.phase != Phase::kFollowing));
   if (state.phase == Phase::kFollowing) {
     const raft::Group& group = replica_.group();
     const bool has_lost = !group.is_leader() && group.term() != state.term &&
@@ -134,6 +138,8 @@ void IncomingTransfer::Work() {
 
 void IncomingTransfer::BeforeLeading(StreamRecord& record) {
   if (state_ == nullptr) return;
+  SIMULATOR_CHECK(state_->phase == Phase::kFollowing);
+  SIMULATOR_CHECK(replica_.leadership.term() > state_->term);
   // With any entry in between, some leader has gone on serving.
   if (!state_->last_index || *state_->last_index + 1 != replica_.group().last_index()) return End();
   auto backlog = state_->backlogs.begin();
@@ -152,6 +158,7 @@ void IncomingTransfer::BeforeLeading(StreamRecord& record) {
 
 void IncomingTransfer::OnLeading() {
   if (state_ == nullptr) return;
+  SIMULATOR_CHECK(state_->phase == Phase::kLeading);
   strand_.prepared_inlets = nullptr;
   state_->inlets.clear();
   const std::string clients = std::exchange(state_->clients, {});

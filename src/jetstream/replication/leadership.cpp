@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
@@ -51,6 +52,8 @@ void Leadership::TryToBegin() {
     return;
   CHECK(!replica_.leads() && pipeline_ == nullptr);
   CHECK(!replica_.store().has_uncommitted());  // of an earlier term
+  SIMULATOR_CHECK(replica_.store().is_loaded());
+  SIMULATOR_CHECK(!replica_.outgoing.is_active());
   const uint64_t term = replica_.group().term();
   replica_.receiver.End();
   ReplicaRecord& head = replica_.store().head();
@@ -186,6 +189,7 @@ void Leadership::Commit() {
 
 void Leadership::Flush() {
   Await([&] { return pipeline_->is_empty(); });
+  SIMULATOR_CHECK(!replica_.store().has_uncommitted() || strand_.engine.closes);
 }
 
 void Leadership::EndPullsAtShutdown() {
@@ -251,6 +255,7 @@ void Leadership::Unload(Strand& strand) {
 }
 
 void Leadership::StopStream() {
+  SIMULATOR_CHECK(replica_.leads());
   replica_.outgoing.OnLeadershipEnded();
   replica_.incoming.End();
   leading_term_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
@@ -23,6 +24,7 @@ std::vector<std::string> LocalReplicas::Accounts() const {
 }
 
 void LocalReplicas::Add(Replica& replica) {
+  SIMULATOR_CHECK(!replicas_.contains(replica.key()));
   if (replicas_.insert_or_assign(replica.key(), &replica).second)
     engine_.directory.CatalogOf(replica.key().account).CountReplicas(1);
   const Account* const account = engine_.find_account(replica.key().account);
@@ -87,6 +89,10 @@ void LocalReplicas::PokeStuck() const {
 }
 
 void LocalReplicas::Tick() {
+  SIMULATOR_CHECK(std::ranges::all_of(replicas_, [&](const auto& one) {
+    return transferring_.contains(one.first) ==
+           (one.second->transfers() || one.second->outgoing.awaits_successor());
+  }));
   small_copies_.Tick();
   large_copies_.Tick();
 }

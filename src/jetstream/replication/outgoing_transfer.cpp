@@ -7,6 +7,8 @@
 
 #include <absl/container/flat_hash_set.h>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/direct_get.h"
 #include "jetstream/replication/cluster.h"
@@ -65,6 +67,8 @@ ServerId OutgoingTransfer::successor() const {
 }
 
 void OutgoingTransfer::Begin(MemberId successor) {
+  CHECK(!is_active());
+  CHECK(!replica_.incoming.is_active());  // a message is checked by only one of the two
   ++attempts_;
   // Not by make_unique(), which cannot build an aggregate with a timer in place.
   state_.reset(new State{successor, TransferTimer(replica_, strand_.engine.timers),
@@ -79,6 +83,11 @@ void OutgoingTransfer::Begin(MemberId successor) {
 }
 
 void OutgoingTransfer::Enter(Phase phase, uint64_t timeout_ms) {
+  // Only the subscriptions are repeated, and no later phase is skipped.
+  SIMULATOR_CHECK(phase <= Phase::kSubscribing ||
+                  static_cast<int>(phase) == static_cast<int>(state_->phase) + 1);
+  SIMULATOR_CHECK(is_frozen_ == (phase >= Phase::kSendingState));
+  SIMULATOR_CHECK(state_->is_confirmed || (phase != Phase::kFencing && phase != Phase::kElecting));
   state_->phase = phase;
   state_->deadline = replica_.now() + timeout_ms;
   state_->is_confirmed = false;
@@ -158,6 +167,7 @@ void OutgoingTransfer::OnAnswered(const note::Request& request) {
 
 void OutgoingTransfer::Work() {
   State& state = *state_;
+  SIMULATOR_CHECK(state.sent.term == replica_.leadership.term());
   if (replica_.now() >= state.deadline) return OnTimeout();
   state.timer.WakeBy(state.deadline);
   // Once Raft has been asked, the successor may win at any time.
@@ -201,6 +211,7 @@ void OutgoingTransfer::Freeze() {
   strand_.stream->jobs().Finish();
   replica_.leadership.Flush();
   if (state_ == nullptr || strand_.engine.closes) return;
+  SIMULATOR_CHECK(!replica_.has_pending());
   state_->sent = MakeNote(note::Transfer::Step::kState);
   state_->sent.last_index = replica_.group().last_index();
   state_->sent.handled = std::move(state_->handled);

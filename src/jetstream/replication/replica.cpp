@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
@@ -211,6 +212,7 @@ void Replica::ApplyCommitted() {
   bool changes_messages = false;
   while (group_->has_next() && !is_malformed_ &&
          (leads() ? leadership.Holds() : files.failure().empty())) {
+    SIMULATOR_CHECK(!receiver.to_install());  // the store is ahead of the group then
     std::shared_ptr<const raft::Entry> entry = group_->Next();
     watch.OnApplied(entry->index);
     if (entry->kind == raft::Entry::Kind::kMembers) {
@@ -281,6 +283,7 @@ void Replica::EndTurn() {
   if (!leads()) strand_.outbox.Open();
   store_->EndTurn();
   if (strand_.engine.closes) return;
+  SIMULATOR_CHECK(leads() || !store_->has_uncommitted());
   store_->CountUsage(!leads() && store_->is_loaded());
   UpdateEligibility();
   const uint64_t of_members = outgoing.is_active() ? kNotDue : members.due();
@@ -347,6 +350,8 @@ bool Replica::MoveAside(const std::string& directory) {
 }
 
 bool Replica::Rejoin(ReplicaRecord head) {
+  // The log forgets the votes of the present member.
+  SIMULATOR_CHECK(head.member.group != group_->id() || head.member.id != group_->self());
   if (leads()) leadership.Resign();
   receiver.End();
   if (!store_->is_loaded()) return false;

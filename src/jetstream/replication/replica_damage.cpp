@@ -97,6 +97,8 @@ std::unique_ptr<ReplicaStore> ReplicaDamage::NewDraft() {
 }
 
 bool ReplicaDamage::InstallDraft(std::unique_ptr<ReplicaStore>& draft) {
+  SIMULATOR_CHECK(!replica_.leads());  // its Stream would keep the old log
+  SIMULATOR_CHECK(draft->head().member.index >= replica_.group().applied().index);
   StreamFiles* const files = draft->files();
   if (!replica_.files.NoteDisk(draft->Save(true) && (files == nullptr || files->Finish())))
     return false;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica.h"
 #include "jetstream/strand.h"
@@ -55,6 +56,9 @@ bool ReplicaFiles::Save() {
   MemberRecord& member = replica_.store().head().member;
   const raft::Position position =
       replica_.receiver.to_install().value_or(replica_.group().applied());
+  SIMULATOR_CHECK(member.group == replica_.group().id() && member.id == replica_.group().self());
+  // A member that has failed ignores the position of a copy.
+  SIMULATOR_CHECK(position.index >= member.index || !replica_.group().failure().empty());
   const bool is_saved =
       position.index == member.index && !replica_.receiver.to_install() && disk_failure_.empty();
   member.set_position(position);

@@ -110,6 +110,7 @@ void ReplicaRepair::SendRequest() {
 // have everything.
 bool ReplicaRepair::HasAnswers() {
   constexpr uint32_t kRepetitionsMax = 2;
+  CHECK(pass_->pieces.size() <= pass_->asked.size());
   if (pass_->pieces.size() == pass_->asked.size()) return true;
   if (replica_.now() < pass_->timeout_at) {
     replica_.FollowAt(pass_->timeout_at);

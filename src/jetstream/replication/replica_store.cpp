@@ -106,6 +106,7 @@ void ReplicaStore::Reach(const LogTotals& totals) {
 }
 
 bool ReplicaStore::Load() {
+  SIMULATOR_CHECK(!has_uncommitted());
   // The next checkpoint vouches for what the old log has written without a sync.
   std::shared_ptr<store::MessageLog> log = NewLog();
   log->InheritUnsynced(*log_);
@@ -224,6 +225,10 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
   if (payload) log_->OfferFile(first_sequence_, std::move(payload->path), payload->tag);
   positions_.OnCommitted();
   if (entry->index == uncommitted_until_) uncommitted_until_ = 0;
+  SIMULATOR_CHECK(is_valid || !is_own);
+  SIMULATOR_CHECK(!has_uncommitted() || uncommitted_until_ > entry->index);
+  SIMULATOR_CHECK(has_uncommitted() || undo_.empty());
+  SIMULATOR_CHECK(undo_.empty() == (undo_bytes_ == 0));
   if (files_ != nullptr) {
     unwritten_bytes_ += CountedBytes(entry->data.size());
     unsaved_bytes_ += CountedBytes(entry->data.size());
@@ -364,6 +369,10 @@ void ReplicaStore::OnProposed(uint64_t index, size_t bytes) {
 
 bool ReplicaStore::CommitSavepoint() {
   const std::unique_ptr<Savepoint> savepoint = std::move(savepoint_);
+  // Nothing uncommitted may reach a file.
+  SIMULATOR_CHECK(!unwritten_.empty() && unwritten_.back()->index >= savepoint->index);
+  SIMULATOR_CHECK(savepoint->totals.last_sequence <= head_.totals.last_sequence);
+  SIMULATOR_CHECK(savepoint->totals.last_sequence >= written_.last_sequence);
   const bool done = log_->CommitUpTo(savepoint->log);
   context_.engine.cache.Use(*cached_);
   if (!done) return false;
@@ -373,6 +382,7 @@ bool ReplicaStore::CommitSavepoint() {
     unwritten_bytes_ -= CountedBytes((*end)->data.size());
   }
   unwritten_.erase(unwritten_.begin(), end);
+  CHECK(unwritten_.empty() == (unwritten_bytes_ == 0));
   return true;
 }
 
@@ -476,6 +486,7 @@ void ReplicaStore::RebuildInMemory() {
 }
 
 bool ReplicaStore::AddCopied(std::string_view messages) {
+  SIMULATOR_CHECK(!has_uncommitted());
   // The copy goes on behind a block that reaches beyond the checkpoint, in the place of the
   // entries.
   const uint64_t known =
