@@ -2,12 +2,14 @@
 
 #include <numeric>
 
+#include "base/check.h"
 #include "jetstream/consumer/consumer.h"
 
 namespace martlet::jetstream {
 
 void ConsumerIndex::Add(Consumer& consumer) {
   Entry& entry = entries_[&consumer];
+  CHECK(entry.groups.empty());
   entry.consumer = &consumer;
   const auto add = [&](const std::string& filter) {
     Group& group = *groups_.try_emplace(filter).first;

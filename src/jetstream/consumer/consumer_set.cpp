@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/consumer/queue_admission.h"
 #include "jetstream/consumer/queue_settings.h"
@@ -118,7 +119,18 @@ Consumer& ConsumerSet::Add(std::unique_ptr<Consumer> consumer) {
   if (is_new) index_.Add(*place->second);
   if (is_new && IsForFollower(place->second->config())) ++for_followers_;
   if (is_new && place->second->config().direct) ++direct_;
+  SIMULATOR_CHECK(HasExactCounts());
   return *place->second;
+}
+
+bool ConsumerSet::HasExactCounts() const {
+  int64_t for_followers = 0;
+  size_t direct = 0;
+  for (const auto& [name, consumer] : consumers_) {
+    if (IsForFollower(consumer->config())) ++for_followers;
+    if (consumer->config().direct) ++direct;
+  }
+  return for_followers == for_followers_ && direct == direct_;
 }
 
 void ConsumerSet::OnNewFilter(Consumer& consumer) {
@@ -416,6 +428,7 @@ void ConsumerSet::Erase(Consumer& consumer) {
   if (was_for_follower) --for_followers_;
   if (consumer.config().direct) --direct_;
   consumers_.erase(consumers_.find(consumer.name()));
+  SIMULATOR_CHECK(HasExactCounts());
   stream_.OnInterestLost(std::move(filter), first_needed, was_for_follower);
   context_.followers_outdated = true;  // it may have been theirs
 }

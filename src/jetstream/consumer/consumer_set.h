@@ -92,6 +92,7 @@ class ConsumerSet {
   ApiError Create(const std::string& name, ConsumerConfig config, const QueueSettings& features,
                   Consumer*& taken);
   bool SaveNew(Consumer& consumer);
+  [[gnu::cold]] bool HasExactCounts() const;
   /// Null: the account has no such tier.
   const AccountLimits* LimitsFor(const ConsumerConfig& config) const;
   bool HasRoom(const ConsumerConfig& config, const AccountLimits& limits) const;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/stream.h"
 
@@ -194,6 +195,8 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
 
 std::string PullDelivery::Serve() {
   PullRequest& request = requests_.front();
+  SIMULATOR_CHECK(config_.priority_policy != PriorityPolicy::kPinnedClient ||
+                  pin_.Matches(request));
   std::string completed;
   if (request.heartbeat_ns > 0) {
     request.next_heartbeat_ns = After(context_.now(), request.heartbeat_ns);

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "base/go_parse.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/deadline.h"
 #include "jetstream/fields.h"
 
@@ -84,6 +86,7 @@ PullRequest PullRequest::Ended() const {
 }
 
 void PullRequests::Add(PullRequest request, bool is_recorded) {
+  CHECK(!full());
   request.id = ++last_id_;
   has_changes_ |= records_;
   std::list<Waiting> one;
@@ -110,12 +113,16 @@ void PullRequests::Place(std::list<Waiting>& one) {
 
 bool PullRequests::Serve() {
   PullRequest& request = front();
+  SIMULATOR_CHECK(request.delivered == 0 || request.messages > 0);
   ++request.delivered;
   if (request.messages > 0) --request.messages;
   if (request.messages <= 0) {
     Pop();
     return true;
   }
+  // A budget that is used up would read as no limit.
+  SIMULATOR_CHECK(request.bytes_asked <= 0 ||
+                  (request.bytes > 0 && request.bytes < request.bytes_asked));
   requests_.front().is_changed = true;
   has_changes_ |= records_;
   std::list<Waiting> served;
@@ -154,6 +161,8 @@ void PullRequests::Replace(const std::vector<uint64_t>& ids, bool records) {
 }
 
 std::vector<PullRequest> PullRequests::TakeChanges() {
+  SIMULATOR_CHECK(has_changes_ || !records_ ||
+                  (ended_.empty() && std::ranges::none_of(requests_, &Waiting::is_changed)));
   if (!std::exchange(has_changes_, false)) return {};
   std::vector<PullRequest> changes = std::exchange(ended_, {});
   for (Waiting& one : requests_) {

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/stream.h"
 
@@ -44,6 +46,7 @@ int64_t PushDelivery::SetWaiting(bool waits) {
   constexpr uint64_t kParts = 8;
   if (link_ == 0 || (!waits && !waits_on_link_)) return 0;
   uint64_t& waiting = context_.engine.flows_on_links[link_];
+  CHECK(!waits_on_link_ || waiting > 0);
   if (std::exchange(waits_on_link_, waits) != waits) waits ? ++waiting : --waiting;
   if (waiting == 0) {
     context_.engine.flows_on_links.erase(link_);
@@ -60,6 +63,7 @@ bool PushDelivery::AnswerFlow(std::string_view subject) {
 }
 
 void PushDelivery::OnSent(int64_t bytes, int64_t now_ns) {
+  SIMULATOR_CHECK(!flow_.stalls());
   if (config_.ack_policy == AckPolicy::kFlowControl && config_.heartbeat_ns > kSecondNs) {
     context_.ArmAt(burst_timer_, now_ns + kSecondNs);
   }
@@ -70,6 +74,7 @@ void PushDelivery::OnSent(int64_t bytes, int64_t now_ns) {
 }
 
 void PushDelivery::AskForFlow() {
+  CHECK(flow_.request().empty());
   flow_.Ask("$JS.FC." + consumer_.scope() + "." + context_.NewId().substr(0, 4),
             context_.timers.now(), SetWaiting(true));
   consumer_.SendHeaders(config_.deliver_subject, StatusBlock("100 FlowControl Request"),
