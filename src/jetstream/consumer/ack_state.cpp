@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
+
 namespace martlet::jetstream {
 
 uint64_t AckState::Redeliveries(uint64_t sequence) const {
@@ -56,12 +59,16 @@ void AckState::FindFloor() {
 }
 
 void AckState::ErasePending(PendingMap::iterator pending) {
-  if (first_deliveries_ != nullptr) [[unlikely]]
-    first_deliveries_->erase(first_deliveries_->find(pending->second.delivery));
+  if (first_deliveries_ != nullptr) [[unlikely]] {
+    const auto first = first_deliveries_->find(pending->second.delivery);
+    CHECK(first != first_deliveries_->end());
+    first_deliveries_->erase(first);
+  }
   pending_.erase(pending);
 }
 
 uint64_t AckState::Deliver(uint64_t sequence, int64_t now_ns, bool awaits_ack) {
+  SIMULATOR_CHECK(sequence > floor_.stream);
   const uint64_t delivery = ++delivered_.consumer;
   delivered_.stream = std::max(delivered_.stream, sequence);
   if (!awaits_ack) {
@@ -99,6 +106,7 @@ bool AckState::Ack(uint64_t sequence) {
   ErasePending(found);
   NoteChanged(sequence);
   MoveFloor(sequence, delivery);
+  SIMULATOR_CHECK(pending_.empty() || pending_.begin()->first > floor_.stream);
   return true;
 }
 
@@ -169,6 +177,7 @@ std::vector<uint64_t> AckState::ListAgain() const {
 void AckState::Again(uint64_t sequence) {
   const uint64_t ticket = again_.empty() ? 0 : again_.rbegin()->first + 1;
   if (tickets_.emplace(sequence, ticket).second) again_.emplace(ticket, sequence);
+  CHECK(again_.size() == tickets_.size());
 }
 
 void AckState::NotAgain(uint64_t sequence) {
@@ -176,6 +185,7 @@ void AckState::NotAgain(uint64_t sequence) {
   if (found == tickets_.end()) return;
   again_.erase(found->second);
   tickets_.erase(found);
+  CHECK(again_.size() == tickets_.size());
 }
 
 void AckState::Restore(SequencePair delivered, SequencePair floor, PendingMap pending,
@@ -185,6 +195,20 @@ void AckState::Restore(SequencePair delivered, SequencePair floor, PendingMap pe
   floor_ = floor;
   pending_ = std::move(pending);
   redelivered_ = std::move(redelivered);
+}
+
+void AckState::CheckInvariants() const {
+  SIMULATOR_CHECK(floor_.stream <= delivered_.stream);
+  SIMULATOR_CHECK(first_deliveries_ == nullptr || first_deliveries_->size() == pending_.size());
+  SIMULATOR_CHECK(keys_ == nullptr || keys_->table().size() == 0 ||
+                  keys_->table().first() > floor_.stream);
+  for (const auto& [sequence, pending] : pending_) {
+    SIMULATOR_CHECK(sequence > floor_.stream && sequence <= delivered_.stream);
+    SIMULATOR_CHECK(pending.delivery <= delivered_.consumer);
+  }
+  for (const auto& [sequence, times] : redelivered_)
+    SIMULATOR_CHECK(times > 0 && sequence <= delivered_.stream);
+  for (const auto& [ticket, sequence] : again_) SIMULATOR_CHECK(IsPending(sequence));
 }
 
 }  // namespace martlet::jetstream

@@ -104,6 +104,9 @@ class AckState {
     changed_ = on ? std::optional(std::vector<uint64_t>()) : std::nullopt;
   }
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   void MoveFloor(uint64_t sequence, uint64_t delivery);
   void FindFloor();

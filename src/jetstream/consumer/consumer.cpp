@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/go_parse.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
+#include "jetstream/consumer/consumer_state.h"
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
 #include "jetstream/headers.h"
@@ -55,6 +57,25 @@ bool IsAckForNamesake(std::string_view subject, std::string_view scope, const Se
          mark != subject::AckMarkOfSide(settings.server_name);
 }
 
+bool IsSimulated() { return base::OnSimulatedState != nullptr; }
+
+// A start or another replica has only `before` and the change.
+[[gnu::cold]] void CheckChange(const ConsumerRecord& before, const ConsumerChange& change,
+                               const ConsumerRecord& after) {
+  ConsumerState state(before);
+  state.Apply(change);
+  const ConsumerRecord replayed = state.Record();
+  SIMULATOR_CHECK(replayed.position() == after.position() && after.position() >= before.position());
+  SIMULATOR_CHECK(replayed.pending == after.pending);
+  SIMULATOR_CHECK(replayed.redelivered == after.redelivered);
+  if (!replayed.queue || !after.queue) return;
+  SIMULATOR_CHECK(replayed.queue->keys == after.queue->keys);
+  SIMULATOR_CHECK(replayed.queue->leases == after.queue->leases);
+  // A purge drops dying messages at once, but notes that only at its end.
+  SIMULATOR_CHECK(std::ranges::includes(replayed.queue->dying, after.queue->dying, {},
+                                        &DyingRecord::sequence, &DyingRecord::sequence));
+}
+
 }  // namespace
 
 Consumer::Consumer(Stream& stream, ConsumerConfig config, std::string name,
@@ -93,7 +114,7 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record, const store::Co
       (context_.commits->has_log() && !record.pulls.empty())) {
     checkpoint_.ChangeAll();
   } else if (context_.commits->has_log()) {
-    acks_.TrackChanges(true);
+    TrackChanges(true);
     pull_.requests().Replace(record.replaced_pulls, context_.records_pulls);
     if (pull_.requests().has_changes()) checkpoint_.Change(true);
   }
@@ -102,6 +123,7 @@ Consumer::Consumer(Stream& stream, const ConsumerRecord& record, const store::Co
   if (!acks_.state().pending().empty()) {
     acks_.AwaitAcks(context_.now() + std::min(acks_.AckWaitOf(0), kSecondNs));
   }
+  if (IsSimulated()) CheckInvariants();
 }
 
 void Consumer::Begin() {
@@ -157,19 +179,19 @@ void Consumer::SetRate() {
 
 bool Consumer::Save(bool sync) {
   const bool saved = checkpoint_.Save(sync, [this](bool& change) { return StateText(change); });
-  acks_.TrackChanges(checkpoint_.TakesChange(false));
+  TrackChanges(checkpoint_.TakesChange(false));
   return saved;
 }
 
 bool Consumer::Stage() {
   const bool staged = checkpoint_.Stage([this](bool& change) { return StateText(change); });
-  acks_.TrackChanges(false);
+  TrackChanges(false);
   return staged;
 }
 
 bool Consumer::Apply(bool durable) {
   const bool applied = checkpoint_.Apply(durable);
-  acks_.TrackChanges(checkpoint_.TakesChange(true));
+  TrackChanges(checkpoint_.TakesChange(true));
   return applied;
 }
 
@@ -193,20 +215,26 @@ ConsumerChange Consumer::Change() const {
   ConsumerChange change = {.next = cursor_.next()};
   acks_.Record(change);
   if (queue_ != nullptr) change.queue = queue_->Record(&change.messages);
+  if (tracked_from_ != nullptr) CheckChange(*tracked_from_, change, Record());
   return change;
+}
+
+void Consumer::TrackChanges(bool on) {
+  acks_.TrackChanges(on);
+  if (IsSimulated()) tracked_from_ = on ? std::make_unique<ConsumerRecord>(Record()) : nullptr;
 }
 
 std::optional<ConsumerChange> Consumer::TakeChange() {
   if (checkpoint_.TakeNeedsWhole() || !acks_.state().changed()) return std::nullopt;
   ConsumerChange change = Change();
-  acks_.TrackChanges(true);
+  TrackChanges(true);
   changed_pulls_.Unlink();
   change.pulls = pull_.requests().TakeChanges();
   return change;
 }
 
 ConsumerRecord Consumer::TakeRecord() {
-  acks_.TrackChanges(true);
+  TrackChanges(true);
   changed_pulls_.Unlink();
   ConsumerRecord record = Record();
   record.pulls = pull_.requests().TakeAll(context_.records_pulls);
@@ -350,6 +378,7 @@ void Consumer::Deliver(size_t messages_max) {
   Found found = Found::kNothing;
   pace_timer_.Disarm();
   FollowPurges();
+  if (IsSimulated()) CheckInvariants();
   int64_t turn_ns = context_.now();
   for (size_t sent = 0;; ++sent) {
     if (pause_.is_active() ||
@@ -518,6 +547,14 @@ void Consumer::Finish(std::string_view status, bool with_rest) {
 void Consumer::Resign() {
   if (context_.records_pulls) pull_.requests().DropRecorded();
   pull_.Finish("409 Leadership Change", true);
+}
+
+void Consumer::CheckInvariants() const {
+  // A repair guesses the subjects of lost messages, so their removal may pass this consumer by.
+  if (stream_.log().pager().repairs() > 0) return;
+  cursor_.CheckInvariants(stream_.config().storage == Storage::kMemory);
+  acks_.CheckInvariants();
+  if (queue_ != nullptr) queue_->CheckInvariants();
 }
 
 }  // namespace martlet::jetstream

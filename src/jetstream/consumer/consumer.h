@@ -174,6 +174,9 @@ class Consumer {
   /// The text for the checkpoint: only the changes if `change`, which it clears if that cannot be.
   std::string StateText(bool& change) const;
   ConsumerChange Change() const;
+  void TrackChanges(bool on);
+  /// For the simulator. REQUIRES: no removal or purge is under way.
+  [[gnu::cold]] void CheckInvariants() const;
   void ListPush();
   void UnlistPush();
   void Subscribe();
@@ -223,6 +226,8 @@ class Consumer {
   Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;
+  // Only in the simulator: the state to which Change() applies.
+  std::unique_ptr<ConsumerRecord> tracked_from_;
 };
 
 }  // namespace martlet::jetstream

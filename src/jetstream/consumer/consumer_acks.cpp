@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/byte_count.h"
 #include "base/go_parse.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/advisory.h"
 #include "jetstream/consumer/queue_features.h"
 #include "jetstream/fields.h"
@@ -185,6 +186,10 @@ bool ConsumerAcks::FindAgain(NextDelivery& next) {
 void ConsumerAcks::OnDelivered(const NextDelivery& next, int64_t now_ns) {
   const uint64_t sequence = next.message.sequence;
   const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
+  SIMULATOR_CHECK(next.again == state_.IsPending(sequence));
+  SIMULATOR_CHECK(next.again || !full());
+  SIMULATOR_CHECK(config_.max_deliver <= 0 ||
+                  std::cmp_less_equal(next.deliveries, config_.max_deliver));
   if (next.again) {
     state_.NotAgain(sequence);
     state_.CountAgain(sequence);
@@ -495,6 +500,31 @@ void ConsumerAcks::OnAckTimer() {
   if (!late.empty()) consumer_.WantDelivery();
   if (!deadlines_.empty() && deadlines_.front().first != kNever)
     AwaitAcks(deadlines_.front().first);
+}
+
+void ConsumerAcks::CheckInvariants() const {
+  state_.CheckInvariants();
+  SIMULATOR_CHECK(state_.delivered().stream < cursor_.next());
+  // AckAll() may take the floor from the client.
+  SIMULATOR_CHECK(config_.ack_policy != AckPolicy::kExplicit ||
+                  state_.floor().consumer <= state_.delivered().consumer);
+  const store::MessageLog& log = consumer_.stream().log();
+  for (const auto& [sequence, pending] : state_.pending()) SIMULATOR_CHECK(log.Has(sequence));
+  for (const auto& [sequence, times] : state_.redeliveries()) SIMULATOR_CHECK(log.Has(sequence));
+  if (config_.ack_wait_ns > 0 && !state_.pending().empty()) CheckDeadlines();
+}
+
+// A message without a deadline, or without the timer, would never be delivered again.
+void ConsumerAcks::CheckDeadlines() const {
+  std::vector<uint64_t> timed;
+  for (const Deadline& deadline : deadlines_) {
+    if (!IsCurrent(deadline)) continue;
+    SIMULATOR_CHECK(deadline.first == kNever || ack_timer_.armed());
+    timed.push_back(deadline.second);
+  }
+  std::sort(timed.begin(), timed.end());
+  for (const auto& [sequence, pending] : state_.pending())
+    SIMULATOR_CHECK(std::ranges::binary_search(timed, sequence) || !IsWithWorker(sequence));
 }
 
 }  // namespace martlet::jetstream

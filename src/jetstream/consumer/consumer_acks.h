@@ -130,6 +130,9 @@ class ConsumerAcks {
   /// After a purge, the stream begins at `first`.
   void OnPurged(uint64_t first);
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   using Deadline = std::pair<int64_t, uint64_t>;  // a time and a sequence
 
@@ -150,6 +153,7 @@ class ConsumerAcks {
   /// Returns false if max_deliver allows another delivery.
   bool GiveUpIfExhausted(uint64_t sequence);
   void OnAckTimer();
+  [[gnu::cold]] void CheckDeadlines() const;
 
   ConsumerContext& consumer_;
   Context& context_;

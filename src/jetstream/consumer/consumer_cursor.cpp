@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/shrink.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/rfc3339.h"
 
 namespace martlet::jetstream {
@@ -153,6 +154,23 @@ void ConsumerCursor::Recount(const store::CountRequest* known) {
   const bool is_known = known != nullptr && known->from == from;
   undelivered_ = selected_.size() + (is_known ? known->count : log_.Count(filter_, from));
   is_estimate_ = reads.failed();
+}
+
+// A count with a filter may read or yield, so it is repeated only for a short backlog in memory.
+void ConsumerCursor::CheckInvariants(bool is_in_memory) const {
+  constexpr uint64_t kScannedMax = 256;
+  if (!is_exact()) return;
+  const uint64_t from = selected_.empty() ? next_ : resume_;
+  const uint64_t last = log_.state().last_sequence;
+  auto wanted = static_cast<uint64_t>(
+      std::ranges::count_if(selected_, [&](uint64_t one) { return log_.Has(one); }));
+  const uint64_t most = wanted + log_.Count(store::SubjectFilter(), from);
+  SIMULATOR_CHECK(filter_.all() ? undelivered_ == most : undelivered_ <= most);
+  if (filter_.all() || !is_in_memory || last > from + kScannedMax) return;
+  for (uint64_t sequence = from; sequence <= last; ++sequence) {
+    if (MayWant(sequence)) ++wanted;
+  }
+  SIMULATOR_CHECK(undelivered_ == wanted);
 }
 
 }  // namespace martlet::jetstream

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/simulator_hooks.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/stream/stream_files.h"
 #include "store/log_counts.h"
@@ -59,6 +60,7 @@ class ConsumerCursor {
 
   /// Moves past a message that was delivered for the first time.
   void Advance(uint64_t sequence) {
+    SIMULATOR_CHECK(sequence >= next_ && undelivered_ > 0);
     --undelivered_;
     if (selected_.empty()) {
       next_ = sequence + 1;
@@ -69,6 +71,7 @@ class ConsumerCursor {
   }
   /// Moves past the message that NextMatch() returned, and leaves the selection alone.
   void Skip(uint64_t sequence) {
+    SIMULATOR_CHECK(sequence >= next_ && undelivered_ > 0);
     --undelivered_;
     next_ = sequence + 1;
   }
@@ -86,6 +89,9 @@ class ConsumerCursor {
   void OnPurged(uint64_t first) { next_ = std::max(next_, first); }
   /// The log was emptied without calls of OnRemoved().
   void OnEmptied();
+
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants(bool is_in_memory) const;
 
  private:
   void Select(uint64_t from);

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/account.h"
 #include "jetstream/consumer/consumer_acks.h"
 #include "jetstream/consumer/dead_letter_copy.h"
@@ -185,6 +187,8 @@ void DeadLetters::OnAnswer(const Incoming& message) {
 }
 
 void DeadLetters::Arm() {
+  CHECK(waiting_.size() + in_flight_.size() == dying_.size());
+  CHECK(in_flight_.empty() == (in_flight_bytes_ == 0));
   int64_t due = in_flight_.empty() ? kNever : in_flight_.begin()->first;
   if (!waiting_.empty() && has_room()) due = std::min(due, waiting_.begin()->first);
   due == kNever ? timer_.Disarm() : context_.ArmAt(timer_, due);
@@ -214,6 +218,18 @@ void DeadLetters::LogDropped() {
 void DeadLetters::Log(base::LogLevel level, const std::string& what) const {
   context_.host.Report(level, "JetStream consumer '" + consumer_.stream().Label() + " > " +
                                   consumer_.name() + "' " + what);
+}
+
+void DeadLetters::CheckInvariants() const {
+  size_t bytes = 0;
+  size_t failing = 0;
+  for (const auto& [sequence, dying] : dying_) {
+    SIMULATOR_CHECK(acks_.state().IsPending(sequence) && !acks_.state().IsAgain(sequence));
+    bytes += dying.sent_bytes;
+    if (dying.failures > 0) ++failing;
+  }
+  SIMULATOR_CHECK(bytes == in_flight_bytes_ && failing == failing_);
+  SIMULATOR_CHECK(dying_.empty() || timer_.armed());
 }
 
 }  // namespace martlet::jetstream

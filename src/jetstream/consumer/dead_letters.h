@@ -56,6 +56,9 @@ class DeadLetters {
   void Record(QueueRecord& record, const std::vector<uint64_t>* only) const;
   void FillRow(DeadLetterRow& row) const;
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   struct Dying {
     std::string reason;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "base/varint.h"
 
 namespace martlet::jetstream {
@@ -41,6 +42,7 @@ void KeyOrder::Release(uint64_t sequence) {
   const bool was_ready = ready_.erase(sequence) > 0;
   CHECK(was_ready);
   Queue& queue = queues_[table_.Find(sequence)];
+  SIMULATOR_CHECK(queue.out == 0 && queue.head == sequence);
   PopHead(queue);
   ++queue.out;
   out_.insert(sequence);
@@ -105,6 +107,20 @@ void KeyOrder::DropEnded(Queue& queue) const {
     sequence += distance;
     if (table_.Find(sequence) != kNoKey) Push(queue, sequence);
   }
+}
+
+void KeyOrder::CheckInvariants() const {
+  size_t all_out = 0;
+  size_t all_held = 0;
+  size_t all_ready = 0;
+  for (const auto& [key, queue] : queues_) {
+    SIMULATOR_CHECK(queue.held == 0 || table_.Find(queue.head) == key);
+    SIMULATOR_CHECK((queue.out == 0) == ready_.contains(queue.head));
+    all_out += queue.out;
+    all_held += queue.held;
+    if (queue.out == 0) ++all_ready;
+  }
+  SIMULATOR_CHECK(all_out == out_.size() && all_held == held() && all_ready == ready());
 }
 
 }  // namespace martlet::jetstream

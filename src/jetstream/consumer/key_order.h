@@ -49,6 +49,9 @@ class KeyOrder {
   /// Forgets a message in any state. Returns whether it had one.
   bool End(uint64_t sequence);
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   // Its held messages are `head` and those of `later` that the table still has.
   struct Queue {

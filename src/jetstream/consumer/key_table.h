@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <deque>
 
+#include "base/check.h"
+
 namespace martlet::jetstream {
 
 /// The hash of the text by which messages are ordered. It is stored.
@@ -71,7 +73,8 @@ class KeyTable {
     for (; !rows_.empty() && rows_.front().key == kNoKey; --erased_) rows_.pop_front();
     for (; !rows_.empty() && rows_.back().key == kNoKey; --erased_) rows_.pop_back();
     if (erased_ * kRowsPerErased <= rows_.size()) return;
-    std::erase_if(rows_, [](const Row& row) { return row.key == kNoKey; });
+    const size_t removed = std::erase_if(rows_, [](const Row& row) { return row.key == kNoKey; });
+    CHECK(removed == erased_);
     erased_ = 0;
   }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+#include "base/simulator_hooks.h"
 #include "jetstream/consumer/dead_letter_copy.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/stream/stream.h"
@@ -125,7 +127,9 @@ void OrderedDelivery::OnDelivered(const NextDelivery& next) {
     rejected_.erase(sequence);
     return;
   }
+  SIMULATOR_CHECK(next.was_held || !keys_.IsBusy(next.key));
   next.was_held ? keys_.Release(sequence) : keys_.AddOut(sequence, next.key);
+  SIMULATOR_CHECK(next.key == kNoKey || keys_.IsOut(sequence));
 }
 
 void OrderedDelivery::OnFinalAnswer(uint64_t sequence, uint64_t deliveries) {
@@ -204,12 +208,14 @@ void OrderedDelivery::SetLease(uint64_t sequence, Lease lease) {
   lease_ends_.erase({own.until_ns, sequence});
   own = lease;
   lease_ends_.emplace(lease.until_ns, sequence);
+  CHECK(lease_ends_.size() == leases_.size());
   context_.ArmAt(lease_timer_, lease_ends_.begin()->first);
 }
 
 void OrderedDelivery::EndLease(uint64_t sequence) {
   lease_ends_.erase({leases_.at(sequence).until_ns, sequence});
   leases_.erase(sequence);
+  CHECK(lease_ends_.size() == leases_.size());
   // A dying message keeps its key.
   if (!acks_.state().IsPending(sequence)) OnEnded(sequence);
   NoteChanged(sequence);
@@ -233,6 +239,18 @@ void OrderedDelivery::Survey() {
   bool is_unreadable = false;
   const std::string text(largest_.held == 0 ? "" : KeyText(largest_.first_held, is_unreadable));
   largest_text_ = Excerpt(text, kTextBytesMax) + (text.size() > kTextBytesMax ? "..." : "");
+}
+
+// Whatever keeps a key busy must be able to end.
+void OrderedDelivery::CheckInvariants() const {
+  keys_.CheckInvariants();
+  keys_.table().ForEach([&](uint64_t sequence, KeyHash /*key*/) {
+    const bool is_out = keys_.IsOut(sequence);
+    SIMULATOR_CHECK(sequence < cursor_.next());
+    SIMULATOR_CHECK(is_out == (acks_.state().IsPending(sequence) || leases_.contains(sequence)));
+    SIMULATOR_CHECK(is_out || consumer_.stream().log().Has(sequence));
+  });
+  SIMULATOR_CHECK(leases_.empty() || lease_timer_.armed());
 }
 
 }  // namespace martlet::jetstream

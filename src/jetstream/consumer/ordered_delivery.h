@@ -66,6 +66,9 @@ class OrderedDelivery {
   /// Forgets the held messages that the filter does not match any more.
   void OnNewFilter();
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   struct Lease {
     uint64_t deliveries = 0;

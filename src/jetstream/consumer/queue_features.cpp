@@ -150,4 +150,9 @@ DeadLetters& QueueFeatures::letters() {
   return *letters_;
 }
 
+void QueueFeatures::CheckInvariants() const {
+  if (order_) order_->CheckInvariants();
+  if (letters_) letters_->CheckInvariants();
+}
+
 }  // namespace martlet::jetstream

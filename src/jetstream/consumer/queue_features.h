@@ -58,6 +58,9 @@ class QueueFeatures {
   void OnReset(uint64_t sequence);
   void OnDeleted();
 
+  /// For the simulator.
+  [[gnu::cold]] void CheckInvariants() const;
+
  private:
   std::unique_ptr<OrderedDelivery> MakeOrder(const KeyRule& rule);
   void SetOrder(std::unique_ptr<OrderedDelivery> order);
