@@ -10,6 +10,12 @@
 
 namespace martlet::jetstream {
 
+void CopyReceiver::OnGroupOpened() {
+  install_.reset();
+  replica_.damage.set_trusted_from(
+      std::max(replica_.damage.trusted_from(), replica_.store().head().member.copied_index));
+}
+
 void CopyReceiver::OnCopy(note::Copy copy) {
   if (!copying_ || copying_->token == 0 || copying_->token != copy.token) return;
   copying_->reply = std::move(copy);
@@ -110,8 +116,19 @@ bool CopyReceiver::Begin() {
   return copying_.has_value();
 }
 
-// Or a member that has missed a whole turnover of its stream would hold it twice. A kill between
-// the two checkpoints makes the removal look like damage, and the whole stream is copied.
+// Before the files get changes of entries that the Raft log lacks, or a start would take these for
+// damage. The totals of a member that has applied nothing are not checked.
+bool CopyReceiver::SaveCopiedIndex(uint64_t index) {
+  MemberRecord& member = replica_.store().head().member;
+  const uint64_t applied = replica_.group().applied().index;
+  if (applied == 0 || index <= std::max(applied, member.copied_index)) return true;
+  member.copied_index = index;
+  if (replica_.store().files() == nullptr) return true;
+  member.set_position(replica_.group().applied());
+  return replica_.files.NoteDisk(replica_.store().Save(false));
+}
+
+// Or a member that has missed a whole turnover of its stream would hold it twice.
 bool CopyReceiver::MakeRoom(const note::Copy& copy) {
   ReplicaStore& store = replica_.store();
   const store::LogState& state = store.log()->state();
@@ -122,6 +139,7 @@ bool CopyReceiver::MakeRoom(const note::Copy& copy) {
     return true;
   // Not for each piece, since it takes a checkpoint.
   if (!store.has_expected_totals() && copying_->bytes != 0) return true;
+  if (!SaveCopiedIndex(copy.index)) return false;
   if (store.files() != nullptr && !replica_.files.Save()) return false;
   store.KeepOnly(copy.ranges.empty() ? std::vector{copy.first_sequence, state.last_sequence}
                                      : copy.ranges);
@@ -130,8 +148,13 @@ bool CopyReceiver::MakeRoom(const note::Copy& copy) {
 
 bool CopyReceiver::Take(note::Copy copy) {
   ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
-  if (!copying_->draft)
+  if (!copying_->draft) {
     replica_.damage.set_trusted_from(std::max(replica_.damage.trusted_from(), copy.index));
+    // The last piece removes messages. Those that the first adds outlast a start if their block is
+    // compressed.
+    const bool is_first = target.head().member.copied_index <= replica_.group().applied().index;
+    if ((is_first || copy.rest) && !SaveCopiedIndex(copy.index)) return false;
+  }
   if ((!copying_->draft || copying_->bytes == 0) && !copy.rest && !MakeRoom(copy)) return false;
   if (!target.AddCopied(copy.messages) || !replica_.files.NoteDisk(target.Write())) return false;
   if (!copy.rest) return true;
@@ -145,6 +168,8 @@ bool CopyReceiver::Take(note::Copy copy) {
   }
   if (!head.consumers.empty()) base::RareState("a copy has consumers");
   head.member.id = replica_.group().self();
+  // An earlier piece may be from a leader that had applied more than this one has yet.
+  head.member.copied_index = std::max(copy.index, target.head().member.copied_index);
   head.revision = replica_.store().head().revision;
   head.meta_group = replica_.store().head().meta_group;
   head.damaged = false;
@@ -159,7 +184,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   install_ = position;
   is_large_ = has_warned_ = false;
   dropped_drafts_ = 0;
-  replica_.damage.set_trusted_from(copy.index);
+  replica_.damage.set_trusted_from(replica_.store().head().member.copied_index);
   End();
   return true;
 }

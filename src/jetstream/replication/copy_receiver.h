@@ -36,7 +36,7 @@ class CopyReceiver : private ReplicaPart {
   void Continue();
   void Install();
   void End();
-  void OnGroupOpened() { install_.reset(); }
+  void OnGroupOpened();
   /// That leader gives no copy, perhaps for long, so other streams get the slot for a large one.
   void OnLeaderDamaged() { gives_way_ = true; }
 
@@ -56,6 +56,7 @@ class CopyReceiver : private ReplicaPart {
 
   bool Begin();
   void Ask();
+  bool SaveCopiedIndex(uint64_t index);
   bool MakeRoom(const note::Copy& copy);
   void AwaitMemory();
   bool Take(note::Copy copy);

@@ -111,9 +111,10 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
     slice.YieldIfUsed();
   }
   const uint64_t applied = replica_.group().applied().index;
+  // The receiver checks no totals before this entry, so it must be one that the log still has.
+  const uint64_t trusted = std::min(replica_.damage.trusted_from(), replica_.group().last_index());
   note::Copy copy = {replica_.key(), request.token,
-                     replica_.leads() ? applied : std::max(applied, replica_.damage.trusted_from()),
-                     messages.Take()};
+                     replica_.leads() ? applied : std::max(applied, trusted), messages.Take()};
   const bool is_sound =
       replica_.leads() || (copy.index == applied && replica_.store().has_expected_totals());
   if (is_sound) copy.first_sequence = log.state().first_sequence;

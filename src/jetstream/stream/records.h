@@ -162,10 +162,11 @@ struct MemberRecord {
   uint64_t term = 0;
   std::vector<raft::MemberId> voters = {};
   std::vector<raft::MemberId> learners = {};
+  uint64_t copied_index = 0;  // a copy may have brought its files the changes up to this entry
 
   raft::Position position() const { return {index, term, {voters, learners}}; }
   void set_position(const raft::Position& at) {
-    *this = {group, id, at.index, at.term, at.members.voters, at.members.learners};
+    *this = {group, id, at.index, at.term, at.members.voters, at.members.learners, copied_index};
   }
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -175,6 +176,7 @@ struct MemberRecord {
     field("term", self.term);
     field("voters", self.voters);
     field("learners", self.learners);
+    field.Optional("copied_index", self.copied_index);
   }
 };
 

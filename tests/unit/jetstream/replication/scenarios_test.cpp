@@ -68,6 +68,43 @@ TEST_P(EachStorage, AMemberDropsOldMessagesBeforeItCopiesAndMayRestartMeanwhile)
   EXPECT_EQ(world_.log.find("differs"), std::string::npos);
 }
 
+// The size of the only message to copy. A small one comes with the last piece, which does the
+// removal. For a large one the member makes room first.
+class InterruptedCopy : public Scenario, public testing::WithParamInterface<size_t> {};
+INSTANTIATE_TEST_SUITE_P(Scenario, InterruptedCopy, testing::Values(size_t{1}, size_t{1} << 20));
+
+TEST_P(InterruptedCopy, ARemovalWithoutItsCheckpointIsNoDamage) {
+  Create(R"("num_replicas":3,"max_msgs_per_subject":1)");
+  for (const char* const subject : {"s.a", "s.b"}) Publish("old", subject);
+  Server& absent = world_.servers[IndexOf(Leader()) == 2 ? 1 : 2];
+  world_.Pass(1000);
+  Isolate(absent);
+  world_.Pass(3000);
+  for (int i = 0; i < 40; ++i) ASSERT_NE(Publish(std::string(1 << 20, 'x')), 0);
+  ASSERT_NE(Publish(std::string(GetParam(), 'x')), 0);
+  world_.Pass(15'000);
+
+  const Replica* replica = absent.Find("S");
+  absent.disk->set_fault([&](const std::string& path) {
+    return path.find("/stream.") != path.npos && replica->store().log()->state().first_sequence > 1;
+  });
+  world_.Reconnect();
+  EXPECT_TRUE(world_.Await([&] { return !replica->files.failure().empty(); }));
+  absent.disk->Heal();
+  absent.Kill(true);
+  Isolate(absent);
+  absent.Start();
+  world_.Pass(3000);
+  replica = absent.Find("S");
+  ASSERT_NE(replica, nullptr);
+  EXPECT_FALSE(replica->store().has_expected_totals());
+
+  world_.Reconnect();
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("is copied from a peer")));
+  EXPECT_LE(replica->damage.trusted_from(), replica->group().applied().index);
+}
+
 TEST_F(Scenario, AResponseWaitsForTheInterestThatItsRequestHasOvertaken) {
   world_.servers[2].settings.server_tags = {"last"};
   ASSERT_TRUE(world_.StartAll());
