@@ -19,6 +19,10 @@
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
+
+// Only the build of test_coverage.py has it.
+[[gnu::weak]] void WriteCoverage() asm("__gcov_dump");  // NOLINT(misc-use-internal-linkage)
+
 namespace {
 
 constexpr const char* kUsage = R"(usage: simulator [OPTION...]
@@ -102,6 +106,7 @@ bool Passes(const Arguments& arguments, Outcome& outcome) {
     ::prlimit(0, RLIMIT_CPU, &kCpuSeconds, nullptr);
     BeginTrace(arguments.detail, outcome);
     RunSeed(arguments.run);
+    if (WriteCoverage != nullptr) WriteCoverage();
     ::_exit(0);
   }
   int status = 0;

@@ -20,6 +20,9 @@ simulator_os = static_library('simulator_os', simulator_libc,
   'os/trace.cpp',
   dependencies: [precompiled_dep, fiber_dep], override_options: warm_options + one_block)
 
+# See test_coverage.py, which puts its own libgcov into the build directory.
+simulator_coverage = '--coverage' in get_option('cpp_args') ? ['-L.', '-u__gcov_dump'] : []
+
 simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'excuses.cpp', 'faults.cpp', 'main.cpp',
   'node.cpp', 'run.cpp',
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
@@ -33,7 +36,7 @@ simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'excuses.c
   link_whole: [simulator_os, delivery_lib, shard_lib, jetstream_lib, store_lib],
   # The C++ library is linked in, so that its threads, clocks and files are replaced too.
   link_args: ['-static-libstdc++', '-Wl,--wrap=main,@' + simulator_wraps.full_path(),
-              '-no-pie', '-Wl,--section-start=hash_seed=0x20000000'],
+              '-no-pie', '-Wl,--section-start=hash_seed=0x20000000', simulator_coverage],
   link_depends: simulator_wraps,
   dependencies: [precompiled_dep, server_dep], override_options: cold_options + one_block)
 
@@ -46,3 +49,4 @@ endforeach
 test('long-simulator', simulator, args: ['--seeds', '1000000', '--seconds', '3600', '--states'],
   suite: 'long', timeout: 4000)
 test('long-planted-faults', python3, args: [pytest, files('test_planted_faults.py')], suite: 'long', timeout: 14400)
+test('long-coverage', python3, args: [pytest, files('test_coverage.py')], suite: 'long', timeout: 7200)
