@@ -25,19 +25,19 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"Subscription Violation"},
     // A known fault of docs/gateways-jetstream.md.
     {"stays here, without ending its move"},
-    {"i/o timeout", Cause::kAnyFailure},
-    {"'Stale Connection'", Cause::kAnyFailure},
-    {"has sent no INFO in time", Cause::kAnyFailure},
-    {"No INFO within first_info_timeout", Cause::kAnyFailure},
-    {"have replaced each other", Cause::kAnyFailure},
-    {"Pack request error: too many requests", Cause::kAnyFailure},
-    {"MQTT has no stream", Cause::kAnyFailure},
-    {"Unable to add JetStream consumer", Cause::kAnyFailure},
-    {"a consumer of the session cannot be created", Cause::kAnyFailure},
-    {"unable to store", Cause::kAnyFailure},
+    {"i/o timeout", Cause::kOutage},
+    {"'Stale Connection'", Cause::kOutage},
+    {"has sent no INFO in time", Cause::kOutage},
+    {"No INFO within first_info_timeout", Cause::kOutage},
+    {"have replaced each other", Cause::kOutage},
+    {"Pack request error: too many requests", Cause::kOutage},
+    {"MQTT has no stream", Cause::kOutage},
+    {"Unable to add JetStream consumer", Cause::kOutage},
+    {"a consumer of the session cannot be created", Cause::kOutage},
+    {"unable to store", Cause::kOutage},
     // A Raft connection whose first byte is late is taken for a route.
-    {"authentication error", Cause::kAnyFailure},
-    {"the stream has no identifier", Cause::kAnyFailure},
+    {"authentication error", Cause::kOutage},
+    {"the stream has no identifier", Cause::kOutage},
     // A large commit bypasses the journal, and can be torn before it is acknowledged.
     {"were being written in a crash", Cause::kPowerCut},
     {"no space left on device", Cause::kFullDisk},
@@ -46,8 +46,17 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"is copied from a peer", Cause::kDamagedBlock},
     // A block may be the file of a large entry.
     {"has lost its log: its log does not continue", Cause::kDamagedBlock},
-    // The files have removals of the copy that their checkpoint lacks, so the copy begins again.
-    {"differs from what its group has committed", Cause::kInterruptedCopy},
+    {"i/o timeout", Cause::kLostServer},
+    {"'Stale Connection'", Cause::kLostServer},
+    {"are damaged or were being written", Cause::kDamagedBlock},
+    {"has a damaged file, with message", Cause::kDamagedBlock},
+    {"its file is damaged", Cause::kDamagedBlock},
+    {"has lost its log", Cause::kDamagedLog},
+    {"This store is not served", Cause::kRestoredStore},
+    {"JetStream does not use this store", Cause::kLostStores},
+    {"needs a server that is removed", Cause::kLostStores},
+    {"ONLY' has no store left", Cause::kLostStores},
+    {"ONLY' was declared again", Cause::kLostStores},
     {"open /bucket/", Cause::kBucketErrors},
 });
 
@@ -60,13 +69,13 @@ struct AnswerExcuse {
 constexpr auto kAnswerExcuses = std::to_array<AnswerExcuse>({
     // "publishes get no responders or time out, API requests get error 10008 ... If all are down,
     // the error is 10118"
-    {503, Cause::kAnyFailure},
-    {10008, Cause::kAnyFailure},
-    {10118, Cause::kAnyFailure},
+    {503, Cause::kOutage},
+    {10008, Cause::kOutage},
+    {10118, Cause::kOutage},
     // Too few servers are up for a new stream.
-    {10005, Cause::kAnyFailure},
+    {10005, Cause::kOutage},
     // An open batch ends with its leader.
-    {10176, Cause::kAnyFailure},
+    {10176, Cause::kOutage},
     // "less than 16 MiB are free: publishers get error 10023"
     {10023, Cause::kFullDisk},
     // "both journal files fail, or a stream's own file does: publishers get error 10077", and the
@@ -88,17 +97,39 @@ constexpr auto kAnswerExcuses = std::to_array<AnswerExcuse>({
 });
 
 std::map<std::pair<Cause, const Host*>, Time> cause_ends;
+std::map<const Host*, int> outages;
 
-// Without a host: on any.
+}  // namespace
+
 bool IsPresent(Cause cause, const Host* host) {
-  const bool is_shared = cause == Cause::kAnyFailure || cause == Cause::kBucketErrors;
+  const bool is_shared =
+      cause == Cause::kOutage || cause == Cause::kBucketErrors || cause == Cause::kLostServer;
   return std::ranges::any_of(cause_ends, [&](const auto& one) {
     return one.first.first == cause && (is_shared || host == nullptr || one.first.second == host) &&
            Now() - kRecoveryTime <= one.second;
   });
 }
 
-}  // namespace
+Outage::Outage(const Host& host) : host_(host) {
+  ++outages[&host];
+  NoteCause(Cause::kOutage, host, kNever);
+}
+
+Outage::~Outage() {
+  if (--outages[&host_] == 0) NoteCause(Cause::kOutage, host_, Now());
+}
+
+// docs/guarantees.md: "After a timeout a message may or may not be stored". docs/replication.md:
+// "Retry API requests after a timeout", and "A request can also get two answers".
+bool MayHaveMetOutage(Time began, std::optional<char> cluster) {
+  // A retransmission or a redial, and then an election.
+  constexpr Time kRecoveryOfCluster = 8 * kSecond;
+  return std::ranges::any_of(cause_ends, [&](const auto& one) {
+    const auto [cause, host] = one.first;
+    return cause == Cause::kOutage && cluster.value_or(host->name[0]) == host->name[0] &&
+           began - (cluster ? kRecoveryOfCluster : kRecoveryTime) <= one.second;
+  });
+}
 
 void NoteCause(Cause cause, const Host& host, Time until) { cause_ends[{cause, &host}] = until; }
 
@@ -108,9 +139,10 @@ bool IsLogLineExcused(const Host& host, const std::string& line) {
   });
 }
 
-bool IsAnswerExcused(uint64_t error) {
+bool IsAnswerExcused(uint64_t error, bool has_met_outage) {
   return std::ranges::any_of(kAnswerExcuses, [&](const AnswerExcuse& one) {
-    return one.error == error && IsPresent(one.cause, nullptr);
+    return one.error == error &&
+           (one.cause == Cause::kOutage ? has_met_outage : IsPresent(one.cause, nullptr));
   });
 }
 

@@ -10,8 +10,10 @@
 
 #include "clients/nats_client.h"
 #include "faults.h"
+#include "inside/raft_history.h"
 #include "inside/rare_states.h"
 #include "os/trace.h"
+#include "store_files.h"
 
 namespace martlet::simulator {
 
@@ -133,28 +135,55 @@ class Fault {
   // These two need the other replicas of each stream.
   void LoseDisk() {
     KillFor("lost disk");
-    FileSystem& disk = node_.host.disk;
-    disk.SetNames({{disk.Find(nullptr, "/store"), nullptr}});
-    disk.Sync(*disk.Find(nullptr, "/").inode);
+    EmptyStore(node_.host);
     StartLater();
   }
 
   void DamageBlock() {
     KillFor("damaged block");
     NoteCause(Cause::kDamagedBlock, node_.host, Now() + duration_);
-    if (const std::vector<FileSystem::Place> blocks = NewestBlocks(); !blocks.empty()) {
-      const FileSystem::Place block = chance_.Pick(blocks);
-      FileSystem& disk = node_.host.disk;
-      DiskFile file(disk, *block.inode);
-      const auto offset = chance_.Bits() % block.inode->size;
-      const int64_t harm = chance_.Between(0, 3);
-      Trace("FAULT", absl::StrCat(block.name, " gets harm ", harm, " at ", offset));
-      if (harm == 0) disk.SetNames({{block, nullptr}});
-      if (harm == 1) file.Resize(0);
-      if (harm == 2) file.Resize(offset);
-      if (harm == 3) file.WriteAt(offset, "damage");
-    }
+    // A start reads the newest of each stream. Other damage would show when the world is calm.
+    std::vector<FileSystem::Place> newest = FindBlocks(node_.host);
+    std::ranges::reverse(newest);
+    newest.erase(std::ranges::unique(newest, {}, &FileSystem::Place::directory).begin(),
+                 newest.end());
+    if (!newest.empty()) DamageFile(node_.host, chance_.Pick(newest), chance_);
     StartLater();
+  }
+
+  // The others must keep all guarantees without it.
+  void LoseServer() {
+    if (chance_.OneIn(2)) {
+      KillFor("kill for good");
+    } else {
+      Begin("power cut for good");
+      node_.CutPower();
+    }
+    node_.is_gone = true;
+    NoteCause(Cause::kLostServer, node_.host, kNever);
+    Last();
+  }
+
+  // Each leader is cut off until soon after the next one is elected, so logs diverge. If only the
+  // others see its connections end, they elect while it still takes itself for the leader.
+  void ChaseLeaders() {
+    const std::optional<GroupKey> group = PickGroup(chance_);
+    const bool resets = !chance_.OneIn(3);
+    for (int64_t left = group ? chance_.Between(2, 5) : 0; left > 0; --left) {
+      Host& leader = LeadingHost(*group);
+      Trace("FAULT", leader.name + " is cut off as a leader");
+      const Outage outage(leader);
+      AddCuts(leader, 1);
+      world_.StayBusy(300 * kMillisecond);
+      Sleep(chance_.Spread(kMillisecond, 300 * kMillisecond));
+      for (Node* const other : world_.deployment.all) {
+        if (resets) ResetConnections(*other, leader);
+      }
+      for (const Time end = Now() + 3 * kSecond; Now() < end && &LeadingHost(*group) == &leader;)
+        Sleep(kMillisecond);
+      Sleep(chance_.OneIn(2) ? chance_.Spread(kMillisecond, 50 * kMillisecond) : kSecond);
+      AddCuts(leader, -1);
+    }
   }
 
   void Freeze() {
@@ -203,11 +232,7 @@ class Fault {
     const std::vector<Node*>& home = world_.deployment.home;
     Host& other = home[home[0] == &node_ ? 1 : 0]->host;
     Begin("cut link to " + other.name);
-    if (chance_.OneIn(2)) {
-      for (Socket* const socket : Connections()) {
-        if (socket->remote().host == &other) socket->Break();
-      }
-    }
+    if (chance_.OneIn(2)) ResetConnections(node_, other);
     ++other.LinkTo(node_.host).cuts;
     SetMeanwhile(node_.host.LinkTo(other).cuts, 1);
     --other.LinkTo(node_.host).cuts;
@@ -226,7 +251,7 @@ class Fault {
 
   // As by a firewall or a proxy that forgets it.
   void BrokenConnection() {
-    const std::vector<Socket*> sockets = Connections();
+    const std::vector<Socket*> sockets = Connections(node_);
     if (sockets.empty()) return;
     Socket& socket = *chance_.Pick(sockets);
     Begin(absl::StrCat("reset ", socket.local().port, ">", socket.remote().host->name, ":",
@@ -275,21 +300,6 @@ class Fault {
     node_.Stop(SIGKILL);
   }
 
-  // A start reads these. Damage in older ones would show later, when the world counts as calm.
-  std::vector<FileSystem::Place> NewestBlocks() const {
-    std::vector<FileSystem::Place> blocks;
-    const Inode* const streams = node_.host.disk.Find(nullptr, "/store/martlet/streams").inode;
-    if (streams == nullptr) return blocks;
-    for (const auto& [id, directory] : streams->entries) {
-      const auto newest = std::find_if(
-          directory->entries.rbegin(), directory->entries.rend(),
-          [](const auto& file) { return file.first.ends_with(".log") && file.second->size > 0; });
-      if (newest != directory->entries.rend())
-        blocks.push_back({directory, newest->first, newest->second});
-    }
-    return blocks;
-  }
-
   void AwaitAim() {
     if (world_.victim != nullptr) return;  // workloads measure from the planned moment
     if (world_.uses_bucket && chance_.OneIn(2)) return AwaitBucketCall();
@@ -307,11 +317,25 @@ class Fault {
     Sleep(chance_.Spread(100 * kMicrosecond, 100 * kMillisecond));
   }
 
-  std::vector<Socket*> Connections() {
+  void AddCuts(Host& host, int count) {
+    for (Node* const other : world_.deployment.all) {
+      if (&other->host == &host) continue;
+      host.LinkTo(other->host).cuts += count;
+      other->host.LinkTo(host).cuts += count;
+    }
+  }
+
+  static void ResetConnections(const Node& node, const Host& to) {
+    for (Socket* const socket : Connections(node)) {
+      if (socket->remote().host == &to) socket->Break();
+    }
+  }
+
+  static std::vector<Socket*> Connections(const Node& node) {
     constexpr int kDescriptorsMax = 128;
     std::vector<Socket*> sockets;
     for (int fd = 0; fd < kDescriptorsMax; ++fd) {
-      const Process::Descriptor* const descriptor = node_.process().Lookup(fd);
+      const Process::Descriptor* const descriptor = node.process().Lookup(fd);
       if (descriptor == nullptr || descriptor->file->kind() != Socket::kKind) continue;
       auto* const socket = static_cast<Socket*>(descriptor->file.get());
       if (socket->remote().host != nullptr) sockets.push_back(socket);

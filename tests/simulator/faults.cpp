@@ -17,12 +17,13 @@ constexpr std::array kPlannedKinds = {&Fault::Reload,     &Fault::Upgrade,      
                                       &Fault::PacketLoss, &Fault::RemovePeer};
 constexpr size_t kKindsOfOneServer = 5;  // the first of those
 constexpr std::array kFailureKinds = {
-    &Fault::Restart,          &Fault::Kill,      &Fault::Kill,
-    &Fault::PowerCut,         &Fault::PowerCut,  &Fault::Freeze,
-    &Fault::Partition,        &Fault::Partition, &Fault::SlowLink,
-    &Fault::BrokenConnection, &Fault::HungDisk,  &Fault::FullDisk,
-    &Fault::ClockJump,        &Fault::CrashLoop, &Fault::CrashLoop,
-    &Fault::FailingDisk};
+    &Fault::Restart,          &Fault::Kill,         &Fault::Kill,
+    &Fault::PowerCut,         &Fault::PowerCut,     &Fault::Freeze,
+    &Fault::Partition,        &Fault::Partition,    &Fault::SlowLink,
+    &Fault::BrokenConnection, &Fault::HungDisk,     &Fault::FullDisk,
+    &Fault::ClockJump,        &Fault::CrashLoop,    &Fault::CrashLoop,
+    &Fault::FailingDisk,      &Fault::ChaseLeaders, &Fault::ChaseLeaders,
+    &Fault::ChaseLeaders};
 
 // A few kinds that come often meet each other more than all kinds would.
 std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
@@ -44,10 +45,9 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
 
 Node* PickTarget(const World& world, Chance chance) {
   const std::vector<Node*>& all = world.deployment.all;
-  const std::vector<const Host*> leading = LeadingHosts();
-  if (leading.empty() || chance.OneIn(2)) return chance.Pick(all);
-  return *std::ranges::find(all, chance.Pick(leading),
-                            [](const Node* node) { return &node->host; });
+  const std::optional<GroupKey> group = PickGroup(chance);
+  if (!group || chance.OneIn(2)) return chance.Pick(all);
+  return *std::ranges::find(all, &LeadingHost(*group), [](Node* node) { return &node->host; });
 }
 
 void AwaitNextFault(World& world, Chance& chance) {
@@ -58,9 +58,11 @@ void AwaitNextFault(World& world, Chance& chance) {
 }
 
 void Inject(World& world, Chance& chance, Node& node, Fault::Kind kind, bool is_failure) {
-  if (is_failure) NoteCause(Cause::kAnyFailure, node.host, kNever);
+  std::optional<Outage> outage;
+  // A clock excuses no request, and a chase has its own victims.
+  if (is_failure && kind != &Fault::ClockJump && kind != &Fault::ChaseLeaders)
+    outage.emplace(node.host);
   (Fault(world, chance, node).*kind)();
-  if (is_failure) NoteCause(Cause::kAnyFailure, node.host, Now());
 }
 
 void InjectSingleFailures(World& world, Chance& chance) {
@@ -78,6 +80,9 @@ void InjectSingleFailures(World& world, Chance& chance) {
     // From a copy, so that recorded seeds keep the rest of their plans.
     if (Chance own = Chance(chance).Fork(); world.failure == Failure::kOutage && own.OneIn(3))
       kind = own.Pick({&Fault::LoseDisk, &Fault::DamageBlock});
+    if (left == 1 && world.failure == Failure::kOutage && world.deployment.regions.empty() &&
+        chance.OneIn(3))
+      kind = &Fault::LoseServer;
     world.last_failure = Now();
     Inject(world, chance, *world.victim, kind, /*is_failure=*/true);
   }
@@ -124,7 +129,7 @@ void InjectFaults(World& world, Chance& chance) {
 void AwaitHealth(World& world) {
   const Time deadline = Now() + 60 * kSecond;
   for (Node* const node : world.deployment.all) {
-    for (;; Sleep(250 * kMillisecond)) {
+    for (; !node->is_gone; Sleep(250 * kMillisecond)) {
       const std::string health = HttpGet(world, *node, "/healthz");
       if (JsonField(health, "status") == "ok") break;
       if (Now() > deadline)

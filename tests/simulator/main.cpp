@@ -30,11 +30,11 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --seeds N        how many (default 1)
   --seconds N      begin no seed after this time
   --faults KIND    none, planned, one or all, whatever the seed picks
-  --workload NAME  pubsub, service, stream, kv, batches, lifecycle, mqtt, wills, bulk, dashboard,
-                   names, failover, offload, model, counter, schedules or rights
+  --workload NAME  only that one of docs/internals/simulator.md
   --operator       operator mode, which every fifth seed has anyway
   --supercluster   one JetStream in several regions, which every seventh seed has anyway
   --ignore-syncs   disks lie, which the checks must notice
+  --known-faults   also do what is known to lose or double messages
   --first-failure  begin no seed after one has failed
   --states         count the seeds that reach each rare state, and fail if one has none
   --trace          print the plan, faults, logs and answers
@@ -60,7 +60,8 @@ bool ReadOption(std::string_view name, std::string_view value, Arguments& argume
   if (name == "--seconds") return number(arguments.seconds);
   if (name == "--workload") {
     arguments.run.workload = value;
-    return std::ranges::any_of(kWorkloads, [&](const Workload& one) { return one.name == value; });
+    return value == "stores" ||
+           std::ranges::any_of(kWorkloads, [&](const Workload& one) { return one.name == value; });
   }
   constexpr std::array<std::string_view, 4> kFaults = {"none", "planned", "one", "all"};
   const auto* const faults = std::ranges::find(kFaults, value);
@@ -75,6 +76,8 @@ bool ReadArguments(char** words, Arguments& arguments) {
       arguments.detail = name == "--trace" ? Detail::kEvents : Detail::kTraffic;
     } else if (name == "--first-failure") {
       arguments.failures_max = 1;
+    } else if (name == "--known-faults") {
+      arguments.run.tries_known_faults = true;
     } else if (name == "--states") {
       arguments.counts_states = true;
     } else if (name == "--operator") {

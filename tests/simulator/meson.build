@@ -24,14 +24,14 @@ simulator_os = static_library('simulator_os', simulator_libc,
 simulator_coverage = '--coverage' in get_option('cpp_args') ? ['-L.', '-u__gcov_dump'] : []
 
 simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'excuses.cpp', 'faults.cpp', 'main.cpp',
-  'node.cpp', 'run.cpp',
+  'node.cpp', 'run.cpp', 'store_files.cpp',
   'clients/connection.cpp', 'clients/message.cpp', 'clients/mqtt_client.cpp', 'clients/nats_client.cpp',
   'inside/raft_history.cpp', 'inside/rare_states.cpp', 'inside/replica_check.cpp', 'inside/sizes.cpp',
   'model/consumer_model.cpp', 'model/modelled_stream.cpp', 'model/stream_model.cpp',
   'workloads/computed.cpp', 'workloads/model.cpp', 'workloads/rights.cpp', 'workloads/failover.cpp', 'workloads/offload.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/names.cpp', 'workloads/pub_sub.cpp',
-  'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stream.cpp',
+  'workloads/dashboard.cpp', 'workloads/service.cpp', 'workloads/stores.cpp', 'workloads/stream.cpp',
   objects: martlet_server.extract_all_objects(recursive: false),
   link_whole: [simulator_os, delivery_lib, shard_lib, jetstream_lib, store_lib],
   # The C++ library is linked in, so that its threads, clocks and files are replaced too.

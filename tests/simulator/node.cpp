@@ -65,6 +65,7 @@ void Node::Start() {
 }
 
 void Node::Stop(int signal) {
+  if (is_gone) return;
   is_stopping_ = true;
   if (signal == SIGKILL) return process_->Exit(SIGKILL);
   process_->signals->Add(signal);

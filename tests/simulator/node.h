@@ -32,6 +32,8 @@ class Node {
   Host& host;
   /// Its log has said that a full disk has cost message ids, as docs/guarantees.md allows.
   bool has_dropped_ids = false;
+  /// It is down, and never returns.
+  bool is_gone = false;
   std::string config;
   /// How its clients reach the streams.
   std::string api_prefix = "$JS.API.";

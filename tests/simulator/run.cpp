@@ -84,7 +84,7 @@ void CheckMemoryReturns(World& world, Chance& chance, const std::vector<HeapUse>
     const std::string text = absl::StrCat(node->host.name, " keeps ", kept.blocks,
                                           " more blocks and ", kept.bytes, " more bytes");
     Trace("heap", text);
-    if (kept.blocks > kKept.blocks + in_journal || kept.bytes > kKept.bytes)
+    if (!node->is_gone && (kept.blocks > kKept.blocks + in_journal || kept.bytes > kKept.bytes))
       Fail("memory does not return", text);
     ++before;
   }
@@ -125,21 +125,9 @@ void PushAccounts(World& world, Chance& chance) {
   if (world.deployment.all != world.deployment.home) Sleep(kInterestTime);
 }
 
-void RunWorld(Chance& chance, const RunOptions& options) {
-  const Faults faults = chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned,
-                                     Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
-                                     Faults::kAll, Faults::kAll, Faults::kAll});
-  World world(chance.Fork(), options.faults.value_or(faults),
-              options.uses_jwts || options.seed % 5 == 0,
-              options.is_supercluster || options.seed % 7 == 0);
-  PickSizes(chance.Fork());
-  StartServers(world, chance, options);
-  PushAccounts(world, chance);
-  std::vector<HeapUse> at_start(world.deployment.all.size());
-  std::ranges::transform(world.deployment.all, at_start.begin(),
-                         [](const Node* node) { return *node->process().heap_use; });
+void RunWorkloads(World& world, Chance& chance, std::string_view only) {
   Tasks workloads(chance);
-  StartWorkloads(world, chance, options.workload, workloads);
+  StartWorkloads(world, chance, only, workloads);
   Sleep(kInterestTime);
   InjectFaults(world, chance);
   if (world.calm_from == kNever) {
@@ -151,10 +139,33 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   world.ends_at = Now() + 2 * kSecond;
   workloads.JoinAll();
   if (!world.moved_streams.empty()) CheckMovesEnd(world, chance);
+}
+
+void RunWorld(Chance& chance, const RunOptions& options) {
+  const Faults faults = chance.Pick({Faults::kNone, Faults::kPlanned, Faults::kPlanned,
+                                     Faults::kPlanned, Faults::kOne, Faults::kOne, Faults::kAll,
+                                     Faults::kAll, Faults::kAll, Faults::kAll});
+  const bool is_of_stores =
+      options.workload.empty()
+          ? !options.faults && !options.is_supercluster && options.seed % 11 == 0
+          : options.workload == "stores";
+  World world(chance.Fork(), is_of_stores ? Faults::kAll : options.faults.value_or(faults),
+              options.uses_jwts || options.seed % 5 == 0,
+              !is_of_stores && (options.is_supercluster || options.seed % 7 == 0));
+  world.tries_known_faults = options.tries_known_faults;
+  PickSizes(chance.Fork());
+  StartServers(world, chance, options);
+  PushAccounts(world, chance);
+  std::vector<HeapUse> at_start(world.deployment.all.size());
+  std::ranges::transform(world.deployment.all, at_start.begin(),
+                         [](const Node* node) { return *node->process().heap_use; });
+  is_of_stores ? RunStores(world, chance) : RunWorkloads(world, chance, options.workload);
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);
   StopAndCompareReplicas(world, chance);
+  Trace("requests",
+        absl::StrCat(world.excusable_requests, " of ", world.requests, " might have failed"));
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ struct RunOptions {
   bool uses_jwts = false;
   bool is_supercluster = false;
   bool ignores_syncs = false;
+  bool tries_known_faults = false;
 };
 
 /// It returns only if all checks pass. A process can do it once.

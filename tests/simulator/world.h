@@ -84,7 +84,8 @@ struct World {
   }
   Node& PickNode(Chance& chance, const std::vector<Node*>& nodes) const {
     for (;;) {
-      if (Node* const node = chance.Pick(nodes); node != without_clients) return *node;
+      if (Node* const node = chance.Pick(nodes); node != without_clients && !node->is_gone)
+        return *node;
     }
   }
 
@@ -97,6 +98,8 @@ struct World {
   Time failing_since = kNever;
   bool is_upgrading = false;
   bool uses_bucket = false;
+  /// Workloads also do what is known to lose or double messages.
+  bool tries_known_faults = false;
   /// Between regions. Each ends the waiting pull requests of its stream.
   std::set<std::string, std::less<>> moved_streams;
   /// Its restarts count as planned.
@@ -104,6 +107,8 @@ struct World {
   /// For the operator's step-downs and scaling.
   std::vector<Stream> streams;
   int64_t short_lived_streams = 0;
+  int64_t requests = 0;
+  int64_t excusable_requests = 0;
   Time first_failure = kNever;
   Time last_failure = 0;  // of the victim
   Time killed_at = kNever;

@@ -32,7 +32,7 @@ NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, st
 void NatsClient::Reconnect() {
   const Deployment& deployment = world_.deployment;
   for (;; Sleep(100 * kMillisecond)) {
-    Node& node = server_ != nullptr
+    Node& node = server_ != nullptr && !server_->is_gone
                      ? *server_
                      : world_.PickNode(chance_, user_ == "sys" ? deployment.PickStores(chance_)
                                                                : deployment.all);
@@ -134,6 +134,16 @@ bool NatsClient::Flush() {
   return false;
 }
 
+bool NatsClient::MayHaveMetFailure(const std::string& subject, Time began) const {
+  const Deployment& deployment = world_.deployment;
+  // A service may be anywhere, and any slow server can make a publisher wait.
+  const bool stays_home = deployment.regions.empty() && began >= connection_.opened_at() &&
+                          std::ranges::count(deployment.home, &connection_.node()) > 0 &&
+                          !subject.starts_with("echo") && subject != "PING";
+  return !world_.IsCalmSince(began) &&
+         MayHaveMetOutage(began, stays_home ? std::optional('a') : std::nullopt);
+}
+
 void NatsClient::OnTimeout(const std::string& subject, Time began) {
   const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
   const bool needs_no_leader = subject == "PING" || (subject.starts_with("$JS.API.") &&
@@ -144,7 +154,7 @@ void NatsClient::OnTimeout(const std::string& subject, Time began) {
       began < connection_.opened_at() + 100 * kMillisecond)
     return Trace(Label(), "no answer right after a reconnect to " + text);
   // An earlier answer may be lost with its server, although the others have its receipt.
-  if (world_.IsCalmSince(began) ||
+  if (!MayHaveMetFailure(subject, began) ||
       (needs_no_leader && began > world_.last_failure && began >= connection_.opened_at() &&
        world_.IsSpared(connection_.node())))
     Fail("no answer", Label() + " " + text);
@@ -166,6 +176,8 @@ uint64_t NatsClient::StartRequest(const std::string& subject, const std::string&
   const std::string reply = absl::StrCat(inbox_, ".", requests_.size());
   Publish(WithDomain(subject), body, reply, headers);
   requests_.push_back({subject + " " + reply, Now()});
+  ++world_.requests;
+  world_.excusable_requests += MayHaveMetFailure(subject, Now());
   return requests_.size() - 1;
 }
 
@@ -182,7 +194,7 @@ void NatsClient::OnAnswer(const Message& message) {
   if (request.began < connection_.opened_at()) return;
   // No failure explains that two leaders take one publish.
   const bool is_taken_twice = request.answer->Number("seq") != 0 && message.Number("seq") != 0;
-  if (is_taken_twice || world_.IsCalmSince(request.began))
+  if (is_taken_twice || !MayHaveMetFailure(request.subject, request.began))
     Fail("a second answer", Label() + " " + text);
 }
 
@@ -194,7 +206,9 @@ std::optional<Message> NatsClient::FinishRequest(uint64_t id, const Errors& expe
   }
   const uint64_t error = request.answer->Error();
   if (error == 0 || expected.contains(error)) return request.answer;
-  if (!world_.IsCalmSince(request.began) && IsAnswerExcused(error)) return std::nullopt;
+  if (!world_.IsCalmSince(request.began) &&
+      IsAnswerExcused(error, MayHaveMetFailure(request.subject, request.began)))
+    return std::nullopt;
   if (error == 10008 && RemovesFromMovedStream(world_, request.subject)) return std::nullopt;
   Fail(absl::StrCat("error ", error),
        Label() + " " + request.subject + ": " + request.answer->Describe());

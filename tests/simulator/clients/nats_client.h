@@ -20,7 +20,7 @@ class NatsClient {
   using Handler = std::function<void(const Message&)>;
   using Errors = std::set<uint64_t>;
 
-  /// With a `server` it knows no other.
+  /// With a `server` it knows no other, unless that is gone for good.
   NatsClient(World& world, Chance& chance, const std::string& name, std::string user = "app",
              Node* server = nullptr);
 
@@ -76,6 +76,7 @@ class NatsClient {
   std::string WithDomain(const std::string& subject) const;
   void OnAnswer(const Message& message);
   bool ReadOperation();
+  bool MayHaveMetFailure(const std::string& subject, Time began) const;
   void OnTimeout(const std::string& subject, Time began);
 
   World& world_;

@@ -32,7 +32,6 @@ struct GroupHistory {
     std::map<uint64_t, MemberId> votes;      // by term
     std::map<uint64_t, uint64_t> confirmed;  // the last index, by term
     std::map<uint64_t, TermAndIndex> stood;  // the end of its log as a candidate, by term
-    bool is_copying = false;
   };
 
   uint64_t committed() const { return commits.empty() ? 0 : commits.rbegin()->first; }
@@ -40,7 +39,7 @@ struct GroupHistory {
   std::map<uint64_t, Commit> commits;    // by index
   std::map<uint64_t, MemberId> leaders;  // by term
   std::map<MemberId, Member> members;
-  const Host* leading_host = nullptr;
+  Host* leading_host = nullptr;
 };
 
 std::map<GroupKey, GroupHistory>& Histories() {
@@ -59,8 +58,6 @@ class StepCheck {
   StepCheck(const raft::Group& group, const raft::MemberLog& log) : group_(group), log_(log) {}
 
   void Run(MemberStep step, const raft::PlainMessage* message) {
-    if (std::exchange(own_.is_copying, group_.needs_copy()) && step == MemberStep::kOpened)
-      NoteCause(Cause::kInterruptedCopy, Process::Current().host, kNever);
     switch (step) {
       case MemberStep::kOpened:
         return OnOpened();
@@ -84,6 +81,8 @@ class StepCheck {
   }
 
   void OnOpened() const {
+    const Host* const host = &Process::Current().host;
+    if (IsPresent(Cause::kRestoredStore, host) || IsPresent(Cause::kDamagedLog, host)) return;
     if (!own_.votes.empty()) {
       const auto [term, vote] = *own_.votes.rbegin();
       Require(log_.term > term || (log_.term == term && log_.vote == vote), "a vote is forgotten");
@@ -186,13 +185,17 @@ class StepCheck {
 
 GroupKey OwnGroupKey(raft::GroupId group) { return {Process::Current().host.name[0], group}; }
 
-std::vector<const Host*> LeadingHosts() {
-  std::vector<const Host*> hosts;
+std::optional<GroupKey> PickGroup(Chance& chance) {
+  std::vector<GroupKey> groups;
   for (const auto& [key, history] : Histories()) {
-    if (history.leading_host != nullptr) hosts.push_back(history.leading_host);
+    if (history.leading_host != nullptr) groups.push_back(key);
   }
-  return hosts;
+  if (groups.empty()) return std::nullopt;
+  return std::ranges::max({chance.Pick(groups), chance.Pick(groups)}, {},
+                          [](const GroupKey& key) { return Histories()[key].committed(); });
 }
+
+Host& LeadingHost(const GroupKey& group) { return *Histories().at(group).leading_host; }
 
 uint64_t LastChange(const GroupKey& group, uint64_t index) {
   const auto& commits = Histories()[group].commits;

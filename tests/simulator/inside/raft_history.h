@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "os/chance.h"
 #include "os/host.h"
 #include "raft/types.h"
 
@@ -16,8 +18,10 @@ using GroupKey = std::pair<char, raft::GroupId>;
 /// Of the server that calls.
 GroupKey OwnGroupKey(raft::GroupId group);
 
-/// Where each group with several voters has last elected a leader.
-std::vector<const Host*> LeadingHosts();
+/// One with several voters that has elected a leader. Most are among those that commit the most.
+std::optional<GroupKey> PickGroup(Chance& chance);
+/// Where that group has last elected one.
+Host& LeadingHost(const GroupKey& group);
 /// The last entry with data up to an index. Replicas that agree in it must be equal.
 uint64_t LastChange(const GroupKey& group, uint64_t index);
 

@@ -1,6 +1,7 @@
 #include "model/modelled_stream.h"
 
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_split.h>
 #include <absl/strings/substitute.h>
 
 #include "os/trace.h"
@@ -17,8 +18,8 @@ void NoteSequence(uint64_t& known, uint64_t sequence) {
 
 }  // namespace
 
-ModelledStream::ModelledStream(World& world, Chance& chance)
-    : world_(world), chance_(chance), client_(world, chance, "modeller") {
+ModelledStream::ModelledStream(World& world, Chance& chance, bool is_long, int replicas)
+    : world_(world), chance_(chance), client_(world, chance, "modeller"), is_long_(is_long) {
   const bool compresses = storage_.ends_with("file\"") && chance.OneIn(4);
   const std::string fields = absl::Substitute(
       R"("subjects":["m.>"],"allow_direct":true,$0,"max_msgs":$1,"max_bytes":$2,)"
@@ -28,7 +29,7 @@ ModelledStream::ModelledStream(World& world, Chance& chance)
       max_age_ != 0 ? max_age_ : 3600 * kSecond, expires_, allows_rollups_,
       compresses ? "s2" : "none");
   Trace("plan", fields);
-  CreateStream(world, chance, {"MODEL", fields});
+  CreateStream(world, chance, {"MODEL", fields}, replicas);
   client_.Idle(kInterestTime);
 }
 
@@ -36,6 +37,7 @@ StreamModel::Limits ModelledStream::PickLimits() {
   const auto pick = [&](int64_t low, int64_t high) {
     return !expires_ && chance_.OneIn(3) ? chance_.Spread(low, high) : -1;
   };
+  if (is_long_) return {.messages = pick(2000, 4000)};
   return {pick(3, 300), pick(110'000, 1'000'000), pick(1, 100)};
 }
 
@@ -78,8 +80,10 @@ void ModelledStream::RunRound() {
 
 ModelledStream::Publish& ModelledStream::NewPublish() {
   const std::string id = absl::StrCat("m", published_.size());
-  Publish& publish = published_[id] = {
-      {PickSubject(), Padded(id, chance_) + id, "Nats-Msg-Id: " + id + "\r\n"}, max_age_};
+  Publish& publish =
+      published_[id] = {{PickSubject(), (is_long_ ? id + " " : Padded(id, chance_)) + id,
+                         "Nats-Msg-Id: " + id + "\r\n"},
+                        max_age_};
   if (expires_ && chance_.OneIn(2)) {
     publish.lifetime = chance_.Between(1, max_age_ != 0 ? max_age_ / kSecond : 40) * kSecond;
     absl::StrAppend(&publish.headers, "Nats-TTL: ", publish.lifetime / kSecond, "\r\n");
@@ -99,7 +103,9 @@ void ModelledStream::PublishSome() {
   if (max_age_ == 0 && !published_.empty() && chance_.OneIn(3) &&
       std::ranges::none_of(world_.deployment.all, &Node::has_dropped_ids))
     window.push_back(&published_.at(absl::StrCat("m", chance_.Bits() % published_.size())));
-  for (int64_t left = chance_.Spread(1, 6); left > 0; --left) window.push_back(&NewPublish());
+  const bool floods = is_long_ && model_.last() < 4000;
+  for (int64_t left = floods ? chance_.Between(100, 400) : chance_.Spread(1, 6); left > 0; --left)
+    window.push_back(&NewPublish());
   std::vector<Request> requests(window.size());
   std::ranges::transform(window, requests.begin(), [](const Request* one) { return *one; });
   const bool has_old = window.front()->sequence != 0;
@@ -148,7 +154,7 @@ void ModelledStream::RemoveSome() {
         {"$JS.API.STREAM.MSG.DELETE.MODEL",
          absl::Substitute(R"({"seq":$0,"no_erase":$1})", sequence, !chance_.OneIn(4))});
   }
-  const uint64_t below = chance_.OneIn(3) ? PickSequence() + 1 : 0;
+  const uint64_t below = chance_.OneIn(is_long_ ? 12 : 3) ? PickSequence() + 1 : 0;
   if (below != 0) requests.push_back(purge("seq", below));
   AskAll(requests, /*it is not there*/ {10043, 10057});
   for (const uint64_t sequence : deleted) model_.Remove(sequence, Now());
@@ -218,15 +224,35 @@ void ModelledStream::CheckState() {
     Fail("a loss is reported", lost);
 }
 
-void ModelledStream::CheckAll(const std::string& reader) {
-  client_.Reconnect();
-  CheckState();
-  const Time began = Now();
+std::set<uint64_t> ModelledStream::Replay(const std::string& reader) {
   std::set<uint64_t> found;
   for (const Message& message : ReadStream(world_, chance_, "MODEL", reader)) {
     CheckContent(message.StreamSequence(), message.subject, message);
     found.insert(message.StreamSequence());
   }
+  return found;
+}
+
+void ModelledStream::CheckLossIsReported() {
+  client_.Reconnect();
+  std::set<uint64_t> known = Replay("damaged");
+  const Message info = client_.Retry("$JS.API.STREAM.INFO.MODEL", "");
+  for (const auto lost :
+       absl::StrSplit(JsonField(info.body, "state.lost.msgs"), absl::ByAnyChar("[,]")))
+    known.insert(ToNumber(std::string(lost)));
+  for (const auto& [sequence, message] : model_.messages()) {
+    if (model_.MustHave(sequence, Now()) && !known.contains(sequence))
+      Fail("a loss is not reported", absl::StrCat(sequence));
+  }
+  if (info.Number("state.last_seq") < model_.last())
+    Fail("sequences would be used again", JsonField(info.body, "state.last_seq"));
+}
+
+void ModelledStream::CheckAll(const std::string& reader) {
+  client_.Reconnect();
+  CheckState();
+  const Time began = Now();
+  const std::set<uint64_t> found = Replay(reader);
   for (uint64_t sequence = 1; sequence <= model_.last(); ++sequence) {
     if (found.contains(sequence) ? model_.MustLack(sequence, began)
                                  : model_.MustHave(sequence, Now()))

@@ -15,8 +15,9 @@ namespace martlet::simulator {
 /// model is exact between two rounds, whatever has failed.
 class ModelledStream {
  public:
-  /// Picks its settings, and creates it.
-  ModelledStream(World& world, Chance& chance);
+  /// Picks its settings, and creates it. A long one gets thousands of small messages, so that its
+  /// blocks turn cold and form sections.
+  ModelledStream(World& world, Chance& chance, bool is_long, int replicas);
 
   const StreamModel& model() const { return model_; }
   NatsClient& client() { return client_; }
@@ -26,6 +27,8 @@ class ModelledStream {
   void CheckContent(uint64_t sequence, const std::string& subject, const Message& message);
   /// REQUIRES: the world is calm.
   void CheckAll(const std::string& reader);
+  /// The same after the damage of its only copy, which may also bring removed messages back.
+  void CheckLossIsReported();
 
  private:
   struct Request {
@@ -51,17 +54,19 @@ class ModelledStream {
   void RemoveSome();
   void GetSome();
   void CheckState();
+  std::set<uint64_t> Replay(const std::string& reader);
 
   World& world_;
   Chance& chance_;
   NatsClient client_;
+  const bool is_long_;
   const bool expires_ = chance_.OneIn(4);
   // The duplicate window cannot be longer, and retries need that.
   const Time max_age_ =
       expires_ && !world_.has_failures() && chance_.OneIn(2) ? chance_.Between(2, 30) * kSecond : 0;
-  const bool allows_rollups_ = chance_.OneIn(3);
+  const bool allows_rollups_ = !is_long_ && chance_.OneIn(3);
   const uint64_t removal_odds_ = chance_.Pick<uint64_t>({4, 16, UINT64_MAX});
-  const int64_t keys_ = chance_.Spread(1, 400);
+  const int64_t keys_ = is_long_ ? chance_.Spread(10, 100) : chance_.Spread(1, 400);
   const std::string storage_ = world_.PickStorage(chance_);
   const StreamModel::Limits limits_ = PickLimits();
   StreamModel model_{limits_};

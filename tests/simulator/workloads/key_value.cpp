@@ -58,7 +58,7 @@ void ReadWithoutWaiting(World& world, Chance& chance, Node& node, const KeyHisto
   });
   while (world.is_running()) {
     client.Publish("$JS.API.DIRECT.GET.KV_B.$KV.B.x", "", absl::StrCat(inbox, history.latest()));
-    client.Idle(chance.Spread(50 * kMillisecond, kSecond));
+    client.Idle(chance.Spread(50 * kMillisecond, kSecond / 2));
   }
 }
 

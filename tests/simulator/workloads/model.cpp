@@ -13,10 +13,6 @@
 namespace martlet::simulator {
 namespace {
 
-void FailIfBroken(const char* rule, const ConsumerModel& consumer, uint64_t sequence) {
-  if (rule != nullptr) Fail(rule, absl::StrCat(consumer.settings().name, " at ", sequence));
-}
-
 class ModelWorkload {
  public:
   ModelWorkload(World& world, Chance& chance) : world_(world), chance_(chance) {}
@@ -45,8 +41,9 @@ class ModelWorkload {
     const uint64_t last = stream_.model().last();
     const ConsumerModel::Settings settings = {
         .name = absl::StrCat("c", consumers_.size()),
-        .filters = chance_.Pick<std::vector<std::string>>(
-            {{"m.>"}, {"m.a.*"}, {"m.a.*", "m.c.*"}, {"m.a.101", "m.b.*"}}),
+        .filters = is_long_ ? std::vector<std::string>{"m.a.101", "m.b.102"}
+                            : chance_.Pick<std::vector<std::string>>(
+                                  {{"m.>"}, {"m.a.*"}, {"m.a.*", "m.c.*"}, {"m.a.101", "m.b.*"}}),
         .start = chance_.Pick({1UL, 1 + last / 2, last + 1}),
         .ack_wait = chance_.Spread(300 * kMillisecond, 4 * kSecond),
         .max_deliver = chance_.Pick({-1, -1, 1, 3}),
@@ -74,7 +71,9 @@ class ModelWorkload {
     const std::string& name = consumer.settings().name;
     NatsClient client(world_, chance, absl::StrCat(name, "-worker", number));
     client.Idle(kInterestTime);  // only the server of its creator knows a consumer at once
-    for (; written_at_ == kNever || !IsDrained(client, name); client.Idle(kMillisecond)) {
+    for (;
+         written_at_ == kNever || !IsDrained(client, "MODEL." + name, written_at_ + 120 * kSecond);
+         client.Idle(kMillisecond)) {
       const Time began = Now();
       const Time expires =
           chance.Spread(20 * kMillisecond, written_at_ == kNever ? kSecond : kSecond / 10);
@@ -116,13 +115,6 @@ class ModelWorkload {
     return std::nullopt;
   }
 
-  bool IsDrained(NatsClient& client, const std::string& name) const {
-    const Message info = client.Retry("$JS.API.CONSUMER.INFO.MODEL." + name, "");
-    const uint64_t open = info.Number("num_pending") + info.Number("num_ack_pending");
-    if (open > 0 && Now() > written_at_ + 120 * kSecond) Fail("a consumer is stuck", info.body);
-    return open == 0;
-  }
-
   void CheckConsumers() {
     if (has_dead_letters_) {
       for (const Message& letter : ReadStream(world_, chance_, "DEAD")) {
@@ -161,7 +153,8 @@ class ModelWorkload {
       client.Retry(JsonField(restore.body, "deliver_subject"), chunk);
     for (const ConsumerModel& consumer : consumers_) {
       const std::string& name = consumer.settings().name;
-      if (!IsDrained(client, name)) Fail("a restored consumer has lost its acks", name);
+      if (!IsDrained(client, "MODEL." + name, kNever))
+        Fail("a restored consumer has lost its acks", name);
       client.Retry("$JS.API.CONSUMER.DELETE.MODEL." + name, "");
     }
     stream_.CheckAll("restored");
@@ -170,7 +163,8 @@ class ModelWorkload {
   World& world_;
   Chance& chance_;
   const bool has_dead_letters_ = chance_.OneIn(2);
-  ModelledStream stream_{world_, chance_};
+  const bool is_long_ = chance_.OneIn(8);
+  ModelledStream stream_{world_, chance_, is_long_, world_.PickReplicas(chance_)};
   std::deque<ConsumerModel> consumers_;
   Time written_at_ = kNever;
 };

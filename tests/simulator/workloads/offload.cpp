@@ -1,4 +1,5 @@
 // A stream moves to a faulty bucket and back. It loses no message, and leaves no object behind.
+#include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -9,8 +10,10 @@
 #include <absl/strings/str_cat.h>
 
 #include "clients/nats_client.h"
+#include "faults.h"
 #include "os/bucket.h"
 #include "os/trace.h"
+#include "store_files.h"
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
@@ -146,6 +149,18 @@ class Archive {
     }
   }
 
+  // A known fault: that loses its messages, although the bucket has them.
+  void DamageStub(NatsClient& client) {
+    Node& node = *world_.deployment.home[0];
+    if (client.Retry("$JS.API.STREAM.INFO.OLD", "").Number("martlet_offload.objects") == 0) return;
+    node.Stop(SIGTERM);
+    NoteCause(Cause::kDamagedBlock, node.host, kNever);
+    FlipBit(node.host, FindBlocks(node.host).at(0), chance_);
+    node.Start();
+    AwaitHealth(world_);
+    client.Reconnect();
+  }
+
   void Finish() {
     constexpr uint64_t kLocalBytesMax = 1 << 20;
     NatsClient client(world_, chance_, "auditor");
@@ -156,6 +171,7 @@ class Archive {
       SetMetadata(client, kOffload);
       return false;
     });
+    if (world_.tries_known_faults && world_.deployment.all.size() == 1) DamageStub(client);
     CheckMessages("offloaded");
     const int ending = chance_.Pick({0, 1, 2});
     if (ending == 1) client.Retry("$JS.API.STREAM.DELETE.OLD", "");

@@ -6,6 +6,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "clients/nats_client.h"
+#include "model/consumer_model.h"
 #include "os/trace.h"
 #include "workloads/workloads.h"
 
@@ -51,8 +52,18 @@ class StreamWorkload {
         .CreateConsumer("LOG", "work", R"("ack_policy":"explicit","ack_wait":3000000000)");
     if (has_mirror_)
       CreateStream(world_, chance_, {"MIRROR", R"("mirror":{"name":"LOG"},"mirror_direct":true)"});
-    if (has_source_) CreateStream(world_, chance_, {"SOURCED", R"("sources":[{"name":"LOG"}])"});
+    if (has_source_)
+      CreateStream(world_, chance_, {"SOURCED", R"("sources":[{"name":"LOG")" + External() + "}]"});
     Sleep(kInterestTime);
+  }
+
+  // A known fault: with the domain of its origin's region, a source that moves copies all again.
+  std::string External() {
+    if (!world_.tries_known_faults || world_.deployment.regions.empty()) return {};
+    std::erase_if(world_.streams, [](const World::Stream& one) { return one.name == "LOG"; });
+    const Message info =
+        NatsClient(world_, chance_, "find-log").Retry("$JS.API.STREAM.INFO.LOG", "");
+    return R"(,"external":{"api":"$JS.)" + JsonField(info.body, "cluster.name") + ".API\"}";
   }
 
   void Observe(uint64_t sequence, const std::string& id) {
@@ -97,7 +108,8 @@ class StreamWorkload {
 
   void Work(Chance& chance, const std::string& name) {
     NatsClient client(world_, chance, name);
-    for (; written_at_ == kNever || !IsAllAcknowledged(client); client.Idle(kMillisecond)) {
+    for (; written_at_ == kNever || !IsDrained(client, "LOG.work", written_at_ + 60 * kSecond);
+         client.Idle(kMillisecond)) {
       const Time began = Now();
       const std::vector<Message> batch =
           client.Fetch("LOG.work", chance.Spread(1, 30), chance.Spread(50 * kMillisecond, kSecond));
@@ -105,13 +117,14 @@ class StreamWorkload {
       for (const Message& message : batch) {
         const uint64_t sequence = message.StreamSequence();
         Observe(sequence, message.Id());
-        if (confirmed_.contains(sequence) && confirmed_[sequence] < began)
-          Fail("a delivery after its confirmed ack", client.Label() + " " + message.reply);
+        FailIfBroken(
+            work_.CheckDelivery(sequence, message.subject, message.Deliveries(), {began, Now()}),
+            work_, sequence);
+        work_.OnAckOrTerm(sequence, /*is_ack=*/true, Now());
         acks.push_back(client.StartRequest(message.reply, "+ACK"));
       }
       for (size_t at = 0; at < batch.size(); ++at) {
-        Time& confirmed = confirmed_.try_emplace(batch[at].StreamSequence(), kNever).first->second;
-        if (client.FinishRequest(acks[at])) confirmed = std::min(confirmed, Now());
+        if (client.FinishRequest(acks[at])) work_.OnConfirmed(batch[at].StreamSequence(), Now());
       }
       if (batch.empty()) client.Think();
     }
@@ -146,17 +159,10 @@ class StreamWorkload {
     }
   }
 
-  bool IsAllAcknowledged(NatsClient& client) const {
-    const Message info = client.Retry("$JS.API.CONSUMER.INFO.LOG.work", "");
-    const uint64_t open = info.Number("num_pending") + info.Number("num_ack_pending");
-    if (open > 0 && Now() > written_at_ + 60 * kSecond) Fail("a consumer is stuck", info.body);
-    return open == 0;
-  }
-
-  void CheckDelivered() const {
-    for (const auto& [sequence, id] : ids_) {
-      if (!confirmed_.contains(sequence))
-        Fail("a message is not delivered", absl::StrCat(id, " as ", sequence));
+  void CheckDelivered() {
+    while (log_.last() < ids_.size()) {
+      log_.Append({"log.any"}, Now());
+      FailIfBroken(work_.CheckEnd(log_.last(), Now()), work_, log_.last());
     }
   }
 
@@ -176,7 +182,8 @@ class StreamWorkload {
   void CheckReplay(const std::string& stream) {
     const std::vector<Message> stored = ReadStream(world_, chance_, stream);
     if (stored.size() != ids_.size())
-      Fail("a replay differs", absl::StrCat(stream, " has ", stored.size(), " of ", ids_.size()));
+      Fail(stored.size() > ids_.size() ? "messages are copied twice" : "a replay differs",
+           absl::StrCat(stream, " has ", stored.size(), " of ", ids_.size()));
     for (auto known = ids_.begin(); const Message& message : stored) {
       if (message.Id() != known++->second)
         Fail("a replay differs", message.reply + " " + message.Id());
@@ -190,7 +197,12 @@ class StreamWorkload {
   const bool has_source_;
   std::map<uint64_t, std::string> ids_;
   std::map<std::string, uint64_t> sequences_;
-  std::map<uint64_t, Time> confirmed_;  // of all that were delivered
+  StreamModel log_{{}};  // filled at the end, since several writers have no order before
+  ConsumerModel work_{log_,
+                      {.name = "work",
+                       .filters = {"log.*"},
+                       .ack_wait = 3 * kSecond,
+                       .meets_failures = world_.has_failures()}};
   Time written_at_ = kNever;
 };
 

@@ -1,13 +1,27 @@
 #include "workloads/workloads.h"
 
 #include "clients/nats_client.h"
+#include "model/consumer_model.h"
+#include "os/trace.h"
 
 namespace martlet::simulator {
 
-void CreateStream(World& world, Chance& chance, const World::Stream& stream) {
+void CreateStream(World& world, Chance& chance, const World::Stream& stream, int replicas) {
+  if (replicas == 0) replicas = world.PickReplicas(chance);
   NatsClient(world, chance, "create-" + stream.name)
-      .Retry("$JS.API.STREAM.CREATE." + stream.name, stream.Config(world.PickReplicas(chance)));
+      .Retry("$JS.API.STREAM.CREATE." + stream.name, stream.Config(replicas));
   world.streams.emplace_back(stream).created_at = Now();
+}
+
+void FailIfBroken(const char* rule, const ConsumerModel& consumer, uint64_t sequence) {
+  if (rule != nullptr) Fail(rule, consumer.settings().name + " at " + std::to_string(sequence));
+}
+
+bool IsDrained(NatsClient& client, const std::string& consumer, Time deadline) {
+  const Message info = client.Retry("$JS.API.CONSUMER.INFO." + consumer, "");
+  const uint64_t open = info.Number("num_pending") + info.Number("num_ack_pending");
+  if (open > 0 && Now() > deadline) Fail("a consumer is stuck", info.body);
+  return open == 0;
 }
 
 void ComeAndGo(const World& world, Chance& chance, NatsClient& client) {

@@ -25,6 +25,8 @@ void RunModel(World& world, Chance& chance);
 void RunCounter(World& world, Chance& chance);
 void RunSchedules(World& world, Chance& chance);
 void RunRights(World& world, Chance& chance);
+/// In the place of all others, and of their faults.
+void RunStores(World& world, Chance& chance);
 
 struct Workload {
   const char* name;
@@ -49,8 +51,8 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"schedules", RunSchedules},
                                                             {"rights", RunRights}});
 
-/// The operator then moves and scales it.
-void CreateStream(World& world, Chance& chance, const World::Stream& stream);
+/// The operator then moves and scales it. 0: the seed picks its replicas.
+void CreateStream(World& world, Chance& chance, const World::Stream& stream, int replicas = 0);
 /// REQUIRES: the world is calm.
 std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
                                 const std::string& consumer = "replay");
@@ -58,7 +60,13 @@ std::vector<Message> ReadStream(World& world, Chance& chance, const std::string&
 /// So long a new subscription may take to be known on all servers.
 inline constexpr Time kInterestTime = 2 * kSecond;
 
+class ConsumerModel;
 class NatsClient;
+
+/// For the result of one of its checks.
+void FailIfBroken(const char* rule, const ConsumerModel& consumer, uint64_t sequence);
+/// Whether nothing is pending for "STREAM.CONSUMER". After the deadline that must be so.
+bool IsDrained(NatsClient& client, const std::string& consumer, Time deadline);
 /// As the members of a queue group in a rolling deployment, until the run ends.
 void ComeAndGo(const World& world, Chance& chance, NatsClient& client);
 
