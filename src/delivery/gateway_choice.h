@@ -1,7 +1,6 @@
 // Which other clusters get a message. Pure.
 #pragma once
 
-#include <algorithm>
 #include <string_view>
 
 #include "delivery/leaf_peer.h"
@@ -58,19 +57,6 @@ inline const subject::Filter* NearestGateway(const subject::MatchResult::Group& 
     nearest = filter;
   }
   return nearest;
-}
-
-/// Whether that cluster has announced this very inbox, so that all its servers lead there. A wider
-/// filter may be somebody else's.
-inline bool KnowsInbox(const GatewayPeer& gateway, const subject::MatchResult& match,
-                       std::string_view inbox) {
-  const size_t last_dot = inbox.rfind('.');
-  const size_t own_bytes = last_dot == inbox.find('.') ? inbox.size() : last_dot + 1;
-  return std::ranges::any_of(match.leaves, [&](const subject::Filter* filter) {
-    const LeafPeer& peer = PeerOf(*filter);
-    return peer.gateway.get() == &gateway && peer.link_key == 0 &&
-           filter->text().starts_with(inbox.substr(0, own_bytes));
-  });
 }
 
 }  // namespace martlet::delivery

@@ -151,7 +151,6 @@ bool LeafFanout::AddTargets(const subject::MatchResult& match, const Message& me
 bool LeafFanout::AddGatewayPrefix(const subject::Filter& reply, const subject::MatchResult& match,
                                   const Message& message) {
   const LeafPeer& peer = PeerOf(reply);
-  if (peer.gateway != nullptr && KnowsInbox(*peer.gateway, match, message.subject)) return false;
   const bool returns = !message.subject.starts_with("_R_.") &&
                        (peer.gateway != nullptr || peer.rules->Takes(message.subject));
   if (returns) {

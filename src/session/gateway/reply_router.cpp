@@ -109,9 +109,7 @@ void ReplyRouter::Await(subject::AccountId account, std::string_view prefixed) {
   constexpr size_t kPrefixesMax = 4096;  // each stands for a server
   const std::string_view plain = subject::WithoutGatewayPrefix(prefixed);
   const LinkDirectory::Entry* const link = FindCluster(ClusterHash(prefixed));
-  if (link == nullptr || !subject::IsValidLiteral(plain) ||
-      delivery::KnowsInbox(*link->gateway, context_.cache.MatchOnce(account, plain), plain))
-    return;
+  if (link == nullptr || !subject::IsValidLiteral(plain)) return;
   key_.assign(prefixed).append(reinterpret_cast<const char*>(&account), sizeof account);
   const std::string_view plain_key = subject::WithoutGatewayPrefix(key_);
   const std::string_view prefix = prefixed.substr(0, subject::kGatewayPrefixBytes);

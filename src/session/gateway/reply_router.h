@@ -16,7 +16,8 @@ namespace martlet::session {
 /// A request can overtake the interest in its reply subject, which takes another connection. So its
 /// reply gets a prefix that names the caller's cluster and server. Receivers see it without. For
 /// two seconds the link to that cluster counts as interested in it, and what is sent there gets the
-/// prefix back until the real interest has come; see delivery::LeafFanout.
+/// prefix back; see delivery::LeafFanout. Interest that the cluster has announced is no substitute,
+/// because it may be that of the caller's previous connection.
 ///
 /// Thread: its shard's.
 /// Bound:  that of leaf::GatewayReplies.

@@ -99,7 +99,7 @@ TEST_F(GatewayTest, OnlyAYoungInboxGetsThePrefix) {
   EXPECT_EQ(link.Take(), "PING\r\nRMSG $G svc in.box.2 0\r\n\r\n");
 }
 
-TEST_F(GatewayTest, AResponseHasThePrefixUntilTheCallersOwnInterestHasCome) {
+TEST_F(GatewayTest, AResponseHasThePrefixForTwoSeconds) {
   Gateway& out = Outbound("B");
   Client& service = world().Connect(1);
   Route route(world().context(1), 50);
@@ -116,8 +116,24 @@ TEST_F(GatewayTest, AResponseHasThePrefixUntilTheCallersOwnInterestHasCome) {
   Feed(service, "PUB in.box.1 0\r\n\r\n");
   EXPECT_EQ(out.Take(), "RMSG $G " + prefixed + " 0\r\n\r\n");
   Feed(out, "RS+ $G in.box.*\r\n");
+  world().Advance(2100);
   Feed(service, "PUB in.box.1 0\r\n\r\n");
-  EXPECT_EQ(out.Take(), "RMSG $G in.box.1 0\r\n\r\n");
+  EXPECT_THAT(out.Take(), testing::EndsWith("RMSG $G in.box.1 0\r\n\r\n"));
+}
+
+TEST_F(GatewayTest, AResponseDoesNotRelyOnTheInterestOfTheCallersPreviousConnection) {
+  Gateway& out = Outbound("B");
+  Client& service = world().Connect(1);
+  Feed(service, "SUB svc 1\r\n");
+  Feed(out, "RS+ $G in.box.*\r\n");
+  const std::string prefixed = PrefixOf("B", "NB") + "in.box.1";
+  Feed(Inbound("B"), "RMSG $G svc " + prefixed + " 0\r\n\r\n");
+  // The other end of the link may have dropped that interest already.
+  Feed(service, "PUB in.box.1 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G " + prefixed + " 0\r\n\r\n");
+  Feed(out, "RS- $G in.box.*\r\n");
+  Feed(service, "PUB in.box.1 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G " + prefixed + " 0\r\n\r\n");
 }
 
 TEST_F(GatewayTest, AResponseForAnotherServerTakesItsRouteWithoutInterest) {
