@@ -386,7 +386,8 @@ void MetaLeader::ContinueWithout(ServerId removed, std::vector<Assignment>& stre
     cluster_.engine().host.Report(
         base::LogLevel::kError,
         "JetStream stream '" + stream.key.Label() +
-            "' needs a server that is removed. Send $JS.API.STREAM.RESCUE." + stream.key.name +
+            "' needs a server that is removed. Start it, or send $JS.API.STREAM.RESCUE." +
+            stream.key.name +
             " to go on with what is left, which gives up the messages that only that server had");
   }
 }
