@@ -89,6 +89,7 @@ void PullDelivery::AddRequest(std::string_view reply, std::string_view text) {
 }
 
 void PullDelivery::Admit(PullRequest request) {
+  FollowClock();
   const std::string_view reply = request.reply;
   if (IsCounted(request)) {
     requests_.RecordArrival(reply);
@@ -212,6 +213,7 @@ std::string PullDelivery::Serve() {
 
 // Source: reference processWaiting.
 void PullDelivery::CheckRequests(bool at_end) {
+  FollowClock();
   const int64_t now = context_.now();
   const bool is_at_ack_limit =
       config_.max_ack_pending > 0 && !acks_.has_again() &&
@@ -291,6 +293,17 @@ void PullDelivery::OnOverheard(std::string_view reply, std::string_view text, in
 void PullDelivery::TimeOut(const PullRequest& request) {
   SendStatusWithRest(request, "408 Request Timeout");
   consumer_.Touch();
+}
+
+void PullDelivery::FollowClock() {
+  const int64_t step_ns = clock_.TakeStepBack(context_.now(), context_.timers.now());
+  if (step_ns == 0) return;
+  requests_.RemoveIf([&](PullRequest& request) {
+    for (int64_t* const deadline : {&request.expires_ns, &request.next_heartbeat_ns}) {
+      if (*deadline > step_ns) *deadline -= step_ns;
+    }
+    return false;
+  });
 }
 
 // Only a delivery can tell whether a request with `no_wait` has got all that there is.

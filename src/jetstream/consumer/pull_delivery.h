@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "jetstream/consumer/ack_state.h"
+#include "jetstream/consumer/clock_watch.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/consumer_cursor.h"
@@ -72,6 +73,7 @@ class PullDelivery {
   bool ServesPin(PullRequest& request, bool& cycles, bool& assigned);
   void SendStatusWithRest(const PullRequest& request, std::string_view status);
   void TimeOut(const PullRequest& request);
+  void FollowClock();
   void OnRequestTimer();
 
   ConsumerContext& consumer_;
@@ -80,6 +82,7 @@ class PullDelivery {
   const ConsumerCursor& cursor_;
   const AckState& acks_;
   PullRequests requests_;
+  ClockWatch clock_;
   PinnedClient pin_;
   std::unique_ptr<InheritedInboxes> inherited_;  // null: there are none
   Timer request_timer_ = Timer::Bind<&PullDelivery::OnRequestTimer>(this);

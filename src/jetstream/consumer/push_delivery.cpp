@@ -16,6 +16,7 @@ void PushDelivery::Start(int64_t now_ns) {
   if (config_.flow_control) flow_ = FlowWindow::Started();
   flow_.Restart(link_ != 0);
   if (config_.heartbeat_ns <= 0) return;
+  clock_.TakeStepBack(now_ns, context_.timers.now());
   next_heartbeat_ns_ = After(now_ns, config_.heartbeat_ns);
   context_.ArmAt(heartbeat_timer_, next_heartbeat_ns_);
 }
@@ -90,6 +91,7 @@ void PushDelivery::AskForAcks() {
 
 void PushDelivery::OnHeartbeatTimer() {
   const int64_t now = context_.now();
+  next_heartbeat_ns_ -= clock_.TakeStepBack(now, context_.timers.now());
   if (next_heartbeat_ns_ <= now) {
     if (bound_) {
       consumer_.SendHeartbeat(config_.deliver_subject, acks_.delivered(), flow_.request());

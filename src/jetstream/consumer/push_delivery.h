@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "jetstream/consumer/ack_state.h"
+#include "jetstream/consumer/clock_watch.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/push_state.h"
@@ -67,6 +68,7 @@ class PushDelivery {
   uint64_t link_ = 0;  // see Interest::LinkTo(); 0 without flow control
   FlowWindow flow_;
   int64_t next_heartbeat_ns_ = 0;
+  ClockWatch clock_;
   Timer heartbeat_timer_ = Timer::Bind<&PushDelivery::OnHeartbeatTimer>(this);
   // With the flow control ack policy, the end of a burst does not wait for a distant heartbeat.
   Timer burst_timer_ = Timer::Bind<&PushDelivery::AskForAcks>(this);

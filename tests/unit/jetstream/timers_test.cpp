@@ -13,6 +13,10 @@ namespace {
 using testing::HasSubstr;
 using Timers = OneStream;
 
+auto HasOneStatus(const char* status) {
+  return testing::ElementsAre(testing::Field(&World::Sent::headers, HasSubstr(status)));
+}
+
 TEST_F(Timers, TtlsFireUnderSteadyPublishes) {
   PutStream("CREATE", R"(,"allow_msg_ttl":true,"storage":"memory")");
   for (int i = 0; i < 300; ++i) {
@@ -20,6 +24,39 @@ TEST_F(Timers, TtlsFireUnderSteadyPublishes) {
     world().Pass(10 * kMillisecondNs);
   }
   EXPECT_NEAR(static_cast<double>(Stored()), 102, 4);
+}
+
+TEST_F(Timers, APullEndsInTimeAlthoughTheClockIsSetBack) {
+  PutStream("CREATE");
+  PutConsumer();
+  Pull(R"({"batch":2,"expires":3000000000,"idle_heartbeat":1000000000})");
+  world().set_back_ns = 60 * kSecondNs;
+  for (const char* const status : {"100 Idle Heartbeat", "100 Idle Heartbeat", "408 Request"}) {
+    world().Pass(kSecondNs);
+    EXPECT_THAT(world().TakeSent("in"), HasOneStatus(status));
+  }
+}
+
+TEST_F(Timers, APullThatComesAfterTheClockWasSetBackKeepsItsTime) {
+  PutStream("CREATE");
+  PutConsumer();
+  Pull(R"({"expires":1000000000})");
+  world().set_back_ns = 60 * kSecondNs;
+  Pull(R"({"expires":3000000000})");
+  for (const int seconds : {1, 2}) {
+    world().Pass(seconds * kSecondNs);
+    EXPECT_THAT(world().TakeSent("in"), HasOneStatus("408 Request"));
+  }
+}
+
+TEST_F(Timers, HeartbeatsGoOnAlthoughTheClockIsSetBack) {
+  PutStream("CREATE");
+  PutConsumer(R"(,"deliver_subject":"in","idle_heartbeat":1000000000)");
+  world().set_back_ns = 60 * kSecondNs;
+  for (int left = 3; left > 0; --left) {
+    world().Pass(kSecondNs);
+    EXPECT_THAT(world().TakeSent("in"), HasOneStatus("100 Idle Heartbeat"));
+  }
 }
 
 TEST_F(Timers, MaxAgeDoesNotWaitForADistantTtl) {

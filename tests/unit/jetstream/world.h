@@ -148,6 +148,7 @@ class World {
   std::vector<Sent> sent;
   std::vector<std::string> log;
   int64_t now_ns = int64_t{1'800'000'000} * kSecondNs;
+  int64_t set_back_ns = 0;  // of the time of day; timers do not notice it
   bool loops_back = false;  // the engine's messages reach its own subscriptions, as in the server
   bool congested = false;
   base::MemoryGuard memory;
@@ -211,7 +212,7 @@ class World {
     }
     int64_t Now() override {
       ++world.calls;
-      return world.now_ns;
+      return world.now_ns - world.set_back_ns;
     }
 
     World& world;
