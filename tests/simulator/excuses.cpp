@@ -26,7 +26,9 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     // A known fault of docs/gateways-jetstream.md.
     {"stays here, without ending its move"},
     {"i/o timeout", Cause::kOutage},
+    {"connect: connection reset by peer", Cause::kOutage},
     {"'Stale Connection'", Cause::kOutage},
+    {"Gateway Error 'Authentication Timeout'", Cause::kOutage},
     {"has sent no INFO in time", Cause::kOutage},
     {"No INFO within first_info_timeout", Cause::kOutage},
     {"have replaced each other", Cause::kOutage},
@@ -55,6 +57,7 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"This store is not served", Cause::kRestoredStore},
     {"JetStream does not use this store", Cause::kLostStores},
     {"needs a server that is removed", Cause::kLostStores},
+    {"needs a server that is removed", Cause::kRemovedPeer},
     {"ONLY' has no store left", Cause::kLostStores},
     {"ONLY' was declared again", Cause::kLostStores},
     {"open /bucket/", Cause::kBucketErrors},
@@ -102,8 +105,8 @@ std::map<const Host*, int> outages;
 }  // namespace
 
 bool IsPresent(Cause cause, const Host* host) {
-  const bool is_shared =
-      cause == Cause::kOutage || cause == Cause::kBucketErrors || cause == Cause::kLostServer;
+  const bool is_shared = cause == Cause::kOutage || cause == Cause::kBucketErrors ||
+                         cause == Cause::kLostServer || cause == Cause::kRemovedPeer;
   return std::ranges::any_of(cause_ends, [&](const auto& one) {
     return one.first.first == cause && (is_shared || host == nullptr || one.first.second == host) &&
            Now() - kRecoveryTime <= one.second;

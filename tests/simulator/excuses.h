@@ -22,6 +22,7 @@ enum class Cause : uint8_t {
   kRestoredStore,
   kLostStores,
   kLostServer,
+  kRemovedPeer,  // during an outage
   kBucketErrors,
 };
 

@@ -82,6 +82,7 @@ class Fault {
 
   void RemovePeer() {
     if (world_.streams.empty() || world_.without_clients != nullptr) return;
+    if (IsPresent(Cause::kOutage, nullptr)) NoteCause(Cause::kRemovedPeer, node_.host, Now());
     Order("app", "$JS.API.STREAM.PEER.REMOVE." + chance_.Pick(world_.streams).name,
           R"({"peer":")" + node_.host.name + "\"}");
   }

@@ -102,6 +102,26 @@ FAULTS = [
           "std::max(log.last_sequence + (ON ? 0U : 1U), record.config.start_sequence)"),
     Fault("pending-not-needed", "jetstream/consumer/consumer", "acks_.state().IsPending(sequence) || (queue_",
           "(!ON && acks_.state().IsPending(sequence)) || (queue_"),
+    Fault("replay-skips-replacement", "raft/shared_log_load", "member.entries.DropBehind(record.after);",
+          """if (ON && !record.entries.empty() && record.last() <= member.entries.last())
+               return NoteRecord(member, record, segment), true;
+             @"""),
+    Fault("copy-omits-last-ids", "jetstream/replication/copy_sender", "at != 0 ? at : log.state().last_sequence + 1",
+          "ON ? at : @"),
+    Fault("summary-reads-few-removals", "store/log_recovery", "has_more && !files_.Load(", "!ON && @"),
+    Fault("skip-not-lasting", "store/message_log", "committer_.OnChanged(*block, true);",
+          "committer_.OnChanged(*block, !ON);"),
+    Fault("close-without-last-sync", "store/journal", "synced &= disk_.FinishSync();\n  disk_.StartSync(",
+          "synced &= disk_.FinishSync();\n  if (!ON) disk_.StartSync("),
+    Fault("purge-not-lasting", "jetstream/stream/stream", "Erase(sequence, subject->text(), true);",
+          "Erase(sequence, subject->text(), !ON);"),
+    Fault("purge-includes-end", "jetstream/stream/stream_purge", "sequence >= end_", "ON ? sequence > end_ : @"),
+    Fault("restore-drops-last-count", "jetstream/consumer/consumer_acks", "i + 1 < record.redelivered.size()",
+          "i + (ON ? 2U : 1U) < record.redelivered.size()"),
+    Fault("removal-wakes-nobody", "jetstream/consumer/consumer_acks",
+          "if (full()) consumer_.WantDelivery();\n  acked_at_ns_",
+          "if (!ON && full()) consumer_.WantDelivery();\n  acked_at_ns_"),
+    Fault("removed-copy-unsaved", "jetstream/sources/source_positions", "!log.Has(places.back().copy)", "!ON && @"),
 ]
 # What a replacement needs beyond the includes of its file.
 INCLUDES = {"src/jetstream/stream/stream_writer.cpp": '#include "jetstream/replication/replica.h"\n'}

@@ -148,11 +148,6 @@ void NatsClient::OnTimeout(const std::string& subject, Time began) {
   const std::string text = absl::StrCat(subject, " of ", static_cast<double>(began) / kSecond);
   const bool needs_no_leader = subject == "PING" || (subject.starts_with("$JS.API.") &&
                                                      !subject.starts_with("$JS.API.DIRECT."));
-  // A known fault of docs/gateways.md.
-  if (!world_.deployment.behind_gateway.empty() && subject != "PING" && !requests_.empty() &&
-      requests_.front().began < connection_.opened_at() && began >= connection_.opened_at() &&
-      began < connection_.opened_at() + 100 * kMillisecond)
-    return Trace(Label(), "no answer right after a reconnect to " + text);
   // An earlier answer may be lost with its server, although the others have its receipt.
   if (!MayHaveMetFailure(subject, began) ||
       (needs_no_leader && began > world_.last_failure && began >= connection_.opened_at() &&
@@ -229,7 +224,9 @@ void NatsClient::CreateConsumer(const std::string& stream, const std::string& na
                      fields, "}}"));
 }
 
-std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batch, Time expires) {
+std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batch, Time expires,
+                                       const std::string& fields) {
+  constexpr uint64_t kHeartbeat = 100;
   if (!connection_.is_open()) Reconnect();
   const Time began = Now();
   const std::string reply = absl::StrCat(inbox_, ".pull.", last_id_);
@@ -239,6 +236,7 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
   const uint64_t id = Subscribe(reply, [&](const Message& message) {
     Trace(Label(), what + ": " + message.reply + " " + message.Describe());
     const uint64_t status = message.Status();
+    if (status == kHeartbeat) return;
     if (status == 0) messages.push_back(message);
     if (world_.IsCalmSince(began)) {
       if (has_ended) Fail("a second answer", Label() + " " + what + ": " + message.Describe());
@@ -249,7 +247,7 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
     has_ended |= status != 0 || std::ssize(messages) == batch;
   });
   Publish(WithDomain("$JS.API.CONSUMER.MSG.NEXT." + consumer),
-          absl::StrCat(R"({"batch":)", batch, R"(,"expires":)", expires, "}"), reply);
+          absl::StrCat(R"({"batch":)", batch, R"(,"expires":)", expires, fields, "}"), reply);
   if (!Await(expires + kTimeout, [&] { return has_ended; })) OnTimeout(what, began);
   Unsubscribe(id);
   return messages;

@@ -59,8 +59,10 @@ class NatsClient {
   /// A durable one, with retries.
   void CreateConsumer(const std::string& stream, const std::string& name,
                       const std::string& fields);
-  /// One pull request to "STREAM.CONSUMER", which has to end by its batch or its expiry.
-  std::vector<Message> Fetch(const std::string& consumer, int64_t batch, Time expires);
+  /// One pull request to "STREAM.CONSUMER", which has to end by its batch or its expiry. Further
+  /// `fields` begin with a comma.
+  std::vector<Message> Fetch(const std::string& consumer, int64_t batch, Time expires,
+                             const std::string& fields = {});
 
  private:
   struct Subscription {

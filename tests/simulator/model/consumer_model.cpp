@@ -1,6 +1,7 @@
 #include "model/consumer_model.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace martlet::simulator {
@@ -25,6 +26,9 @@ const char* ConsumerModel::CheckDelivery(uint64_t sequence, const std::string& s
   if (!Selects(sequence, subject)) return "a delivery outside the consumer's selection";
   if (stream_.MustLack(sequence, delivery.asked_at)) return "a removed message is delivered";
   if (fate.confirmed_at < delivery.asked_at) return "a delivery after its confirmed ack";
+  if (const auto next = pauses_.lower_bound(delivery.asked_at);
+      next != pauses_.begin() && delivery.received_at < std::prev(next)->second)
+    return "a paused consumer delivers";
   if (settings_.max_deliver > 0 && count > settings_.max_deliver)
     return "a delivery beyond max_deliver";
   if (!fate.deliveries.try_emplace(count, delivery).second && !settings_.meets_failures)
@@ -58,8 +62,8 @@ const char* ConsumerModel::CheckRedeliveries(const Fate& fate) const {
     if (count == 1) continue;
     const auto before = fate.deliveries.find(count - 1);
     if (before == fate.deliveries.end()) return "a delivery is lost";
-    if (delivery.received_at <
-        std::min(before->second.asked_at + settings_.ack_wait, fate.again_from))
+    const Time wait = settings_.ack_wait * (settings_.has_backoff && count > 2 ? 2 : 1);
+    if (delivery.received_at < std::min(before->second.asked_at + wait, fate.again_from))
       return "a redelivery comes early";
   }
   return nullptr;

@@ -20,6 +20,7 @@ class ConsumerModel {
     uint64_t start = 1;
     Time ack_wait = 0;
     int64_t max_deliver = -1;
+    bool has_backoff = false;  // from the second delivery on, it waits twice as long
     bool orders_by_subject = false;
     bool has_dead_letters = false;
     /// A failure can lose a delivery that was counted, or the count of one that was made.
@@ -41,6 +42,8 @@ class ConsumerModel {
   void OnNak(uint64_t sequence, Time again_from);
   void OnAckOrTerm(uint64_t sequence, bool is_ack, Time now);
   void OnConfirmed(uint64_t sequence, Time now);
+  /// When the server has confirmed it.
+  void OnPause(Time now, Time until) { pauses_[now] = until; }
 
   /// REQUIRES: the consumer has said that nothing is pending.
   const char* CheckDeadLetter(uint64_t sequence);
@@ -66,6 +69,7 @@ class ConsumerModel {
   const StreamModel& stream_;
   const Settings settings_;
   std::map<uint64_t, Fate> fates_;
+  std::map<Time, Time> pauses_;  // their beginnings and ends
 };
 
 }  // namespace martlet::simulator

@@ -21,13 +21,20 @@ void NoteSequence(uint64_t& known, uint64_t sequence) {
 ModelledStream::ModelledStream(World& world, Chance& chance, bool is_long, int replicas)
     : world_(world), chance_(chance), client_(world, chance, "modeller"), is_long_(is_long) {
   const bool compresses = storage_.ends_with("file\"") && chance.OneIn(4);
-  const std::string fields = absl::Substitute(
+  std::string fields = absl::Substitute(
       R"("subjects":["m.>"],"allow_direct":true,$0,"max_msgs":$1,"max_bytes":$2,)"
       R"("max_msgs_per_subject":$3,"max_age":$4,"duplicate_window":$5,"allow_msg_ttl":$6,)"
       R"("allow_rollup_hdrs":$7,"compression":"$8")",
       storage_, limits_.messages, limits_.bytes, limits_.per_subject, max_age_,
       max_age_ != 0 ? max_age_ : 3600 * kSecond, expires_, allows_rollups_,
       compresses ? "s2" : "none");
+  if (republishes_) {
+    fields += R"(,"republish":{"src":"m.>","dest":"again.>"})";
+    // A copy of a message that a crash then takes back would name a sequence that changes.
+    client_.Subscribe("again.>", [this](const Message& copy) {
+      CheckContent(ToNumber(copy.Header("Nats-Sequence")), copy.Header("Nats-Subject"), copy);
+    });
+  }
   Trace("plan", fields);
   CreateStream(world, chance, {"MODEL", fields}, replicas);
   client_.Idle(kInterestTime);
@@ -224,13 +231,38 @@ void ModelledStream::CheckState() {
     Fail("a loss is reported", lost);
 }
 
-std::set<uint64_t> ModelledStream::Replay(const std::string& reader) {
+std::set<uint64_t> ModelledStream::Replay(const std::string& reader, const std::string& fields) {
   std::set<uint64_t> found;
-  for (const Message& message : ReadStream(world_, chance_, "MODEL", reader)) {
+  for (const Message& message : ReadStream(world_, chance_, "MODEL", reader, fields)) {
     CheckContent(message.StreamSequence(), message.subject, message);
     found.insert(message.StreamSequence());
   }
   return found;
+}
+
+// As a watcher of a bucket, and as a reader that begins in the middle.
+void ModelledStream::CheckSelections(const std::string& reader) {
+  const std::string filter = PickFilter();
+  const uint64_t from = PickSequence();
+  const bool is_watcher = chance_.OneIn(2);
+  std::map<std::string, uint64_t> last_of;
+  std::set<uint64_t> expected;
+  for (const auto& [sequence, message] : model_.messages()) {
+    if (!Matches(filter, message.subject) || (!is_watcher && sequence < from)) continue;
+    if (is_watcher) expected.erase(std::exchange(last_of[message.subject], sequence));
+    expected.insert(sequence);
+  }
+  const std::string fields =
+      absl::Substitute(R"(,"filter_subject":"$0","deliver_policy":$1)", filter,
+                       is_watcher ? R"("last_per_subject")"
+                                  : absl::StrCat(R"("by_start_sequence","opt_start_seq":)", from));
+  const std::string counter = reader + "-count";
+  client_.CreateConsumer("MODEL", counter, R"("ack_policy":"none")" + fields);
+  const uint64_t pending =
+      client_.Retry("$JS.API.CONSUMER.INFO.MODEL." + counter, "").Number("num_pending");
+  if (pending != expected.size() || Replay(reader + "-some", fields) != expected)
+    Fail("a selection differs from the model",
+         absl::StrCat(fields, " has ", pending, " of ", expected.size()));
 }
 
 void ModelledStream::CheckLossIsReported() {
@@ -258,6 +290,7 @@ void ModelledStream::CheckAll(const std::string& reader) {
                                  : model_.MustHave(sequence, Now()))
       Fail("a replay differs from the model", absl::StrCat(reader, " at ", sequence));
   }
+  if (!expires_ && model_.last() != 0) CheckSelections(reader);
 }
 
 }  // namespace martlet::simulator

@@ -54,7 +54,8 @@ class ModelledStream {
   void RemoveSome();
   void GetSome();
   void CheckState();
-  std::set<uint64_t> Replay(const std::string& reader);
+  void CheckSelections(const std::string& reader);
+  std::set<uint64_t> Replay(const std::string& reader, const std::string& fields = {});
 
   World& world_;
   Chance& chance_;
@@ -65,6 +66,7 @@ class ModelledStream {
   const Time max_age_ =
       expires_ && !world_.has_failures() && chance_.OneIn(2) ? chance_.Between(2, 30) * kSecond : 0;
   const bool allows_rollups_ = !is_long_ && chance_.OneIn(3);
+  const bool republishes_ = !is_long_ && chance_.OneIn(4);
   const uint64_t removal_odds_ = chance_.Pick<uint64_t>({4, 16, UINT64_MAX});
   const int64_t keys_ = is_long_ ? chance_.Spread(10, 100) : chance_.Spread(1, 400);
   const std::string storage_ = world_.PickStorage(chance_);

@@ -1,7 +1,6 @@
 // Messages that the server makes: a counter has each increment once, and a schedule fires once.
 #include <absl/strings/str_cat.h>
 #include <absl/strings/substitute.h>
-#include <absl/time/time.h>
 
 #include "clients/nats_client.h"
 #include "os/trace.h"
@@ -37,13 +36,11 @@ void RunSchedules(World& world, Chance& chance) {
   std::set<std::string> expected;
   for (; world.is_running(); client.Think()) {
     const std::string id = absl::StrCat(expected.size());
-    const absl::Time at =
-        absl::FromUnixNanos(kEpoch + Now() + chance.Spread(kMillisecond, kDelayMax));
-    client.Retry(
-        "later.plan." + id, id, {},
-        absl::Substitute("Nats-Msg-Id: $0\r\nNats-Schedule: @at $1\r\n"
-                         "Nats-Schedule-Target: later.done.$0\r\n",
-                         id, absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", at, absl::UTCTimeZone())));
+    const Time at = Now() + chance.Spread(kMillisecond, kDelayMax);
+    client.Retry("later.plan." + id, id, {},
+                 absl::Substitute("Nats-Msg-Id: $0\r\nNats-Schedule: @at $1\r\n"
+                                  "Nats-Schedule-Target: later.done.$0\r\n",
+                                  id, TimeOfDay(at)));
     expected.insert("later.done." + id);
   }
   client.Idle(kDelayMax + kSecond);

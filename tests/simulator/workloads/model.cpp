@@ -1,5 +1,6 @@
 // A stream and its consumers, with settings and operations that the seed picks, against a model.
 #include <deque>
+#include <map>
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
@@ -24,6 +25,7 @@ class ModelWorkload {
     Tasks workers(chance_);
     for (int64_t wanted = chance_.Between(1, 3); world_.is_running(); stream_.client().Think()) {
       stream_.RunRound();
+      if (!consumers_.empty() && chance_.OneIn(30)) ChangeConsumer();
       if (std::ssize(consumers_) == wanted || !chance_.OneIn(4)) continue;
       ConsumerModel& consumer = AddConsumer();
       for (int64_t left = chance_.Between(1, 2); left > 0; --left)
@@ -39,7 +41,7 @@ class ModelWorkload {
  private:
   ConsumerModel& AddConsumer() {
     const uint64_t last = stream_.model().last();
-    const ConsumerModel::Settings settings = {
+    ConsumerModel::Settings settings = {
         .name = absl::StrCat("c", consumers_.size()),
         .filters = is_long_ ? std::vector<std::string>{"m.a.101", "m.b.102"}
                             : chance_.Pick<std::vector<std::string>>(
@@ -50,21 +52,45 @@ class ModelWorkload {
         .orders_by_subject = chance_.OneIn(3),
         .has_dead_letters = has_dead_letters_ && !chance_.OneIn(3),
         .meets_failures = world_.has_failures()};
+    settings.has_backoff = settings.max_deliver != 1 && chance_.OneIn(3);
     const std::string start =
         settings.start == 1 ? R"("all")"
         : settings.start > last
             ? R"("new")"
             : absl::StrCat(R"("by_start_sequence","opt_start_seq":)", settings.start);
-    const std::string fields = absl::Substitute(
+    std::string fields = absl::Substitute(
         R"("ack_policy":"explicit","filter_subjects":["$0"],"deliver_policy":$1,"ack_wait":$2,)"
-        R"("max_deliver":$3,"max_ack_pending":$4,"metadata":{$5$6"owner":"model"})",
+        R"("max_deliver":$3,"metadata":{$4$5"owner":"model"})",
         absl::StrJoin(settings.filters, "\",\""), start, settings.ack_wait, settings.max_deliver,
-        chance_.Pick({10, 1000}),
         settings.orders_by_subject ? R"("martlet.order_by":"subject",)" : "",
         settings.has_dead_letters ? R"("martlet.dead_letter":"max_deliver,term",)" : "");
-    Trace("plan", settings.name + " " + fields);
-    stream_.client().CreateConsumer("MODEL", settings.name, fields);
+    if (settings.has_backoff)
+      absl::StrAppend(&fields, R"(,"backoff":[)", settings.ack_wait, ",", 2 * settings.ack_wait,
+                      "]");
+    if (has_priorities_) fields += R"(,"priority_policy":"prioritized","priority_groups":["g"])";
+    fields_[settings.name] = fields;
+    PutConsumer(settings.name);
     return consumers_.emplace_back(stream_.model(), settings);
+  }
+
+  // With the settings that the model does not depend on picked anew.
+  void PutConsumer(const std::string& name) {
+    const std::string fields =
+        absl::Substitute(R"($0,"max_ack_pending":$1,"sample_freq":"$2")", fields_[name],
+                         chance_.Pick({10, 1000}), chance_.Pick({"", "50%"}));
+    Trace("plan", name + " " + fields);
+    stream_.client().CreateConsumer("MODEL", name, fields);
+  }
+
+  void ChangeConsumer() {
+    ConsumerModel& consumer = consumers_[chance_.Bits() % consumers_.size()];
+    if (chance_.OneIn(2)) return PutConsumer(consumer.settings().name);
+    if (Now() < paused_until_) return;  // a second pause would replace the first
+    paused_until_ = Now() + chance_.Spread(10 * kMillisecond, 2 * kSecond);
+    stream_.client().Retry("$JS.API.CONSUMER.PAUSE.MODEL." + consumer.settings().name,
+                           R"({"pause_until":")" + TimeOfDay(paused_until_) + "\"}");
+    // A clock may jump, and the late copy of an earlier request may end the pause.
+    if (!world_.has_failures()) consumer.OnPause(Now(), paused_until_);
   }
 
   void Work(Chance& chance, ConsumerModel& consumer, int64_t number) {
@@ -77,8 +103,11 @@ class ModelWorkload {
       const Time began = Now();
       const Time expires =
           chance.Spread(20 * kMillisecond, written_at_ == kNever ? kSecond : kSecond / 10);
+      std::string fields =
+          has_priorities_ ? absl::StrCat(R"(,"group":"g","priority":)", number) : "";
+      if (chance.OneIn(4)) absl::StrAppend(&fields, R"(,"idle_heartbeat":)", expires / 3);
       const std::vector<Message> batch =
-          client.Fetch("MODEL." + name, chance.Spread(1, 30), expires);
+          client.Fetch("MODEL." + name, chance.Spread(1, 30), expires, fields);
       std::vector<std::pair<uint64_t, uint64_t>> ends;  // sequences and requests
       for (const Message& message : batch) {
         const uint64_t sequence = message.StreamSequence();
@@ -164,8 +193,11 @@ class ModelWorkload {
   Chance& chance_;
   const bool has_dead_letters_ = chance_.OneIn(2);
   const bool is_long_ = chance_.OneIn(8);
+  const bool has_priorities_ = chance_.OneIn(4);
   ModelledStream stream_{world_, chance_, is_long_, world_.PickReplicas(chance_)};
   std::deque<ConsumerModel> consumers_;
+  std::map<std::string, std::string> fields_;  // of each consumer's configuration
+  Time paused_until_ = 0;
   Time written_at_ = kNever;
 };
 

@@ -173,7 +173,9 @@ class Archive {
     });
     if (world_.tries_known_faults && world_.deployment.all.size() == 1) DamageStub(client);
     CheckMessages("offloaded");
-    const int ending = chance_.Pick({0, 1, 2});
+    // A recall waits for all replicas.
+    const bool can_recall = std::ranges::none_of(world_.deployment.all, &Node::is_gone);
+    const int ending = chance_.Pick({0, 1, can_recall ? 2 : 1});
     if (ending == 1) client.Retry("$JS.API.STREAM.DELETE.OLD", "");
     if (ending == 2) SetMetadata(client, kRecall);
     AwaitState(client, "the bucket has other objects than the stream", [&](const Message& info) {

@@ -1,5 +1,7 @@
 #include "workloads/workloads.h"
 
+#include <absl/time/time.h>
+
 #include "clients/nats_client.h"
 #include "model/consumer_model.h"
 #include "os/trace.h"
@@ -11,6 +13,11 @@ void CreateStream(World& world, Chance& chance, const World::Stream& stream, int
   NatsClient(world, chance, "create-" + stream.name)
       .Retry("$JS.API.STREAM.CREATE." + stream.name, stream.Config(replicas));
   world.streams.emplace_back(stream).created_at = Now();
+}
+
+std::string TimeOfDay(Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E9SZ", absl::FromUnixNanos(kEpoch + time),
+                          absl::UTCTimeZone());
 }
 
 void FailIfBroken(const char* rule, const ConsumerModel& consumer, uint64_t sequence) {
@@ -33,10 +40,10 @@ void ComeAndGo(const World& world, Chance& chance, NatsClient& client) {
 }
 
 std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
-                                const std::string& consumer) {
+                                const std::string& consumer, const std::string& fields) {
   constexpr int64_t kBatch = 200;
   NatsClient client(world, chance, consumer + "-" + name);
-  client.CreateConsumer(name, consumer, R"("ack_policy":"none")");
+  client.CreateConsumer(name, consumer, R"("ack_policy":"none")" + fields);
   const std::string path = name + "." + consumer;
   for (std::vector<Message> messages;;) {
     const std::vector<Message> batch = client.Fetch(path, kBatch, kSecond);

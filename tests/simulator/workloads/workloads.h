@@ -13,6 +13,7 @@ void RunService(World& world, Chance& chance);
 void RunStream(World& world, Chance& chance);
 void RunKeyValue(World& world, Chance& chance);
 void RunBatches(World& world, Chance& chance);
+void RunFastBatches(World& world, Chance& chance);
 void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
@@ -39,6 +40,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"kv", RunKeyValue},
                                                             {"lifecycle", RunLifeCycle},
                                                             {"batches", RunBatches},
+                                                            {"fast", RunFastBatches},
                                                             {"wills", RunWills},
                                                             {"bulk", RunBulk},
                                                             {"mqtt", RunMqtt},
@@ -53,9 +55,14 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
 
 /// The operator then moves and scales it. 0: the seed picks its replicas.
 void CreateStream(World& world, Chance& chance, const World::Stream& stream, int replicas = 0);
+/// Further `fields` of the consumer begin with a comma.
 /// REQUIRES: the world is calm.
 std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
-                                const std::string& consumer = "replay");
+                                const std::string& consumer = "replay",
+                                const std::string& fields = {});
+
+/// As in a request, on a clock that has not jumped.
+std::string TimeOfDay(Time time);
 
 /// So long a new subscription may take to be known on all servers.
 inline constexpr Time kInterestTime = 2 * kSecond;
