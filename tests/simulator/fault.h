@@ -175,6 +175,7 @@ class Fault {
       Trace("FAULT", leader.name + " is cut off as a leader");
       const Outage outage(leader);
       AddCuts(leader, 1);
+      world_.chased = &leader;
       world_.StayBusy(300 * kMillisecond);
       Sleep(chance_.Spread(kMillisecond, 300 * kMillisecond));
       for (Node* const other : world_.deployment.all) {
@@ -184,6 +185,7 @@ class Fault {
         Sleep(kMillisecond);
       Sleep(chance_.OneIn(2) ? chance_.Spread(kMillisecond, 50 * kMillisecond) : kSecond);
       AddCuts(leader, -1);
+      world_.chased = nullptr;
     }
   }
 

@@ -20,8 +20,9 @@ void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& 
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
   const uint64_t odds = world.victim != nullptr ? 4 : 8;  // such runs are mostly idle
   for (const Workload& workload : kWorkloads) {
-    const bool is_picked =
-        chance.OneIn(workload.run == RunModel ? 2 : odds) || &workload == certain;
+    const bool is_frequent =
+        workload.run == RunModel || (workload.run == RunEager && world.has_failures());
+    const bool is_picked = chance.OneIn(is_frequent ? 2 : odds) || &workload == certain;
     if (only.empty() ? !is_picked : only != workload.name) continue;
     Trace("plan", workload.name);
     tasks.Start([&](Chance& own) { workload.run(world, own); });

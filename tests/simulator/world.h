@@ -96,6 +96,8 @@ struct World {
   Failure failure = Failure::kAny;
   /// Since when it has that failure now.
   Time failing_since = kNever;
+  /// The leader that was last cut off, while it is.
+  const Host* chased = nullptr;
   bool is_upgrading = false;
   bool uses_bucket = false;
   /// Workloads also do what is known to lose or double messages.

@@ -46,22 +46,6 @@ void ReadAndUpdate(NatsClient& client, Chance& chance, const std::string& key,
   if (ack && ack->Error() == 0) history.Observe(ack->Number("seq"), value);
 }
 
-// It does not wait, so its gets also reach a leader that is frozen or cut off, after another has
-// taken writes. A second answer must not be stale either.
-void ReadWithoutWaiting(World& world, Chance& chance, Node& node, const KeyHistory& history) {
-  NatsClient client(world, chance, "kv-reader", "app", &node);
-  const std::string inbox = "_INBOX.kv-reader." + node.host.name + ".";
-  client.Subscribe(inbox + "*", [&](const Message& got) {
-    const uint64_t known = ToNumber(got.subject.substr(inbox.size()));
-    if ((got.Error() == 0 || got.Error() == 404) && ToNumber(got.Header("Nats-Sequence")) < known)
-      Fail("a stale read", absl::StrCat(client.Label(), " after ", known, ": ", got.Describe()));
-  });
-  while (world.is_running()) {
-    client.Publish("$JS.API.DIRECT.GET.KV_B.$KV.B.x", "", absl::StrCat(inbox, history.latest()));
-    client.Idle(chance.Spread(50 * kMillisecond, kSecond / 2));
-  }
-}
-
 }  // namespace
 
 void RunKeyValue(World& world, Chance& chance) {
@@ -81,11 +65,6 @@ void RunKeyValue(World& world, Chance& chance) {
         ReadAndUpdate(client, own, key, keys[key]);
       }
     });
-  }
-  for (Node* const node : world.deployment.home) {
-    if (world.has_failures())
-      tasks.Start(
-          [&, node](Chance& own) { ReadWithoutWaiting(world, own, *node, keys["$KV.B.x"]); });
   }
   tasks.JoinAll();
 }

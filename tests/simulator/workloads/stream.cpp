@@ -20,7 +20,7 @@ class StreamWorkload {
         chance_(chance),
         retention_(chance.Pick({"limits", "limits", "workqueue", "interest"})),
         has_mirror_(retention_ == "limits" && !chance.OneIn(4)),
-        has_source_(retention_ == "limits" && chance.OneIn(3)) {}
+        has_source_(retention_ == "limits" && chance.OneIn(2)) {}
 
   void Run() {
     Create();
@@ -33,6 +33,7 @@ class StreamWorkload {
     if (retention_ == "limits") workers.Start([this](Chance& own) { Watch(own); });
     for (int left = has_mirror_ ? 3 : 0; left > 0; --left)
       workers.Start([=, this](Chance& own) { Get(own, absl::StrCat("getter", left)); });
+    if (purges_source_) workers.Start([this](Chance& own) { PurgeSource(own); });
     writers.JoinAll();
     written_at_ = Now();
     workers.JoinAll();
@@ -159,6 +160,12 @@ class StreamWorkload {
     }
   }
 
+  // The stream must remember its position without the copies.
+  void PurgeSource(Chance& chance) {
+    for (NatsClient client(world_, chance, "purger"); world_.is_running(); client.Think())
+      client.Request("$JS.API.STREAM.PURGE.SOURCED", "");
+  }
+
   void CheckDelivered() {
     while (log_.last() < ids_.size()) {
       log_.Append({"log.any"}, Now());
@@ -176,7 +183,12 @@ class StreamWorkload {
            absl::StrCat(ids_.size(), " known, ", JsonField(info.body, "state")));
     if (retention_ == "limits") CheckReplay("LOG");
     if (has_mirror_) CheckReplay("MIRROR");
-    if (has_source_) CheckReplay("SOURCED");
+    if (has_source_ && !purges_source_) CheckReplay("SOURCED");
+    if (!has_source_) return;
+    const uint64_t copies =
+        client.Retry("$JS.API.STREAM.INFO.SOURCED", "").Number("state.last_seq");
+    if (copies != ids_.size())
+      Fail("a source has copied too few or too many", absl::StrCat(copies, " of ", ids_.size()));
   }
 
   void CheckReplay(const std::string& stream) {
@@ -195,6 +207,7 @@ class StreamWorkload {
   const std::string retention_;
   const bool has_mirror_;
   const bool has_source_;
+  const bool purges_source_ = has_source_ && !world_.tries_known_faults && chance_.OneIn(2);
   std::map<uint64_t, std::string> ids_;
   std::map<std::string, uint64_t> sequences_;
   StreamModel log_{{}};  // filled at the end, since several writers have no order before

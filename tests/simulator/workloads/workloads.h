@@ -14,6 +14,7 @@ void RunStream(World& world, Chance& chance);
 void RunKeyValue(World& world, Chance& chance);
 void RunBatches(World& world, Chance& chance);
 void RunFastBatches(World& world, Chance& chance);
+void RunEager(World& world, Chance& chance);
 void RunBulk(World& world, Chance& chance);
 void RunWills(World& world, Chance& chance);
 void RunLifeCycle(World& world, Chance& chance);
@@ -41,6 +42,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"lifecycle", RunLifeCycle},
                                                             {"batches", RunBatches},
                                                             {"fast", RunFastBatches},
+                                                            {"eager", RunEager},
                                                             {"wills", RunWills},
                                                             {"bulk", RunBulk},
                                                             {"mqtt", RunMqtt},

@@ -1,0 +1,98 @@
+// Clients that wait for no answer, so that they also reach a leader that is frozen or cut off. They
+// use no ids and never retry. A publish is still stored at most once and in its order, and no get
+// is stale.
+#include <map>
+
+#include <absl/strings/str_cat.h>
+
+#include "clients/nats_client.h"
+#include "os/trace.h"
+#include "workloads/workloads.h"
+
+namespace martlet::simulator {
+namespace {
+
+class EagerWorkload {
+ public:
+  EagerWorkload(World& world, Chance& chance) : world_(world), chance_(chance) {}
+
+  void Run() {
+    CreateStream(world_, chance_,
+                 {"EAGER", absl::StrCat(R"("allow_direct":true,"retention":")",
+                                        keeps_messages_ ? "limits" : "interest", "\"")});
+    // A known fault of docs/gateways-jetstream.md.
+    if (!world_.deployment.regions.empty() && !world_.tries_known_faults) world_.streams.pop_back();
+    Sleep(kInterestTime);
+    Tasks clients(chance_);
+    for (Node* const node : world_.deployment.home) {
+      if (node != world_.without_clients)
+        clients.Start([=, this](Chance& own) { Ask(own, *node); });
+    }
+    clients.JoinAll();
+    if (keeps_messages_) CheckStored();
+  }
+
+ private:
+  uint64_t latest() const { return acked_.empty() ? 0 : acked_.rbegin()->first; }
+
+  void Ask(Chance& chance, Node& node) {
+    NatsClient client(world_, chance, "eager", "app", &node);
+    const std::string inbox = "_INBOX.eager." + node.host.name;
+    const auto number_of = [](const Message& answer) {
+      return ToNumber(answer.subject.substr(answer.subject.rfind('.') + 1));
+    };
+    client.Subscribe(inbox + ".ack.*", [&](const Message& ack) {
+      Trace(client.Label(), ack.subject + ": " + ack.Describe());
+      if (ack.Error() == 0 && !acked_.try_emplace(ack.Number("seq"), number_of(ack)).second)
+        Fail("a sequence is acknowledged twice", absl::StrCat("EAGER ", ack.Number("seq")));
+    });
+    client.Subscribe(inbox + ".get.*", [&](const Message& got) {
+      if ((got.Error() == 0 || got.Error() == 404) &&
+          ToNumber(got.Header("Nats-Sequence")) < number_of(got))
+        Fail("a stale read", client.Label() + " " + got.subject + ": " + got.Describe());
+    });
+    while (world_.is_running()) {
+      const size_t number = connections_.size();
+      connections_.emplace_back(&node, client.connection().opened_at());
+      client.Publish("EAGER", absl::StrCat(number), absl::StrCat(inbox, ".ack.", number));
+      if (keeps_messages_)
+        client.Publish("$JS.API.DIRECT.GET.EAGER.EAGER", "",
+                       absl::StrCat(inbox, ".get.", latest()));
+      // The log of a leader that is cut off then outgrows that of its successor.
+      const Time pause = chance.Spread(2 * kMillisecond, 20 * kMillisecond);
+      if (world_.chased == &node.host) {
+        client.Idle(pause);
+      } else {
+        client.Idle(world_.chased != nullptr ? 10 * pause
+                                             : std::max(pause, world_.ThinkTime(chance)));
+      }
+    }
+    client.Idle(kSecond);
+  }
+
+  void CheckStored() {
+    std::map<std::pair<const Node*, Time>, uint64_t> next_of;
+    for (const Message& message : ReadStream(world_, chance_, "EAGER")) {
+      const uint64_t number = ToNumber(message.body);
+      const std::string what = absl::StrCat("EAGER ", number, " as ", message.StreamSequence());
+      if (number < std::exchange(next_of[connections_.at(number)], number + 1))
+        Fail("a publish is stored twice or out of order", what);
+      if (const auto own = acked_.extract(message.StreamSequence()); own && own.mapped() != number)
+        Fail("two messages have one sequence", what);
+    }
+    if (!acked_.empty()) Fail("an acknowledged message is lost", absl::StrCat("EAGER ", latest()));
+  }
+
+  World& world_;
+  Chance& chance_;
+  // An interest stream without consumers only counts.
+  const bool keeps_messages_ = !chance_.OneIn(world_.deployment.home.size() == 1 ? 2 : 6);
+  std::vector<std::pair<const Node*, Time>> connections_;  // by the number of the publish
+  std::map<uint64_t, uint64_t> acked_;                     // those numbers by their sequences
+};
+
+}  // namespace
+
+void RunEager(World& world, Chance& chance) { EagerWorkload(world, chance).Run(); }
+
+}  // namespace martlet::simulator
