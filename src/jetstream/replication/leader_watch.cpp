@@ -24,8 +24,10 @@ bool LeaderWatch::is_handed_over() const {
          (current_until_ == kNotDue || replica_.now() < current_until_ + longest_ms);
 }
 
+bool LeaderWatch::HasPassedFence() const { return fence_ == 0 || strand_.host.HasPassed(fence_); }
+
 bool LeaderWatch::AwaitsFence() {
-  if (fence_ == 0 || replica_.incoming.is_active() || strand_.host.HasPassed(fence_) ||
+  if (HasPassedFence() || replica_.incoming.is_active() ||
       replica_.now() >= leaderless_since_ + cluster_.TickMs())
     return false;
   replica_.FollowAt(replica_.now() + 2);

@@ -21,6 +21,8 @@ class LeaderWatch : private ReplicaPart {
   bool is_handed_over() const;
   /// Whether a message may be so old that an earlier leader has had it as well.
   bool Predates(const Sender& sender) const { return sender.fence < fence_; }
+  /// Whether every route has answered since its election.
+  bool HasPassedFence() const;
 
   /// Whether a new leader should not subscribe yet, because it would drop the requests that other
   /// servers have held for it. A frozen server never answers, so this ends soon.

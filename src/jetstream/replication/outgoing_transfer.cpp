@@ -47,6 +47,7 @@ struct OutgoingTransfer::State {
   uint64_t gateways_deadline = 0;
   uint64_t input_rounds = 0;  // when the fence had passed
   bool defers_requests = false;
+  bool had_stalled_route = false;  // at its beginning, and since the election
   std::vector<uint64_t> handled = {};
 };
 
@@ -73,6 +74,7 @@ void OutgoingTransfer::Begin(MemberId successor) {
   // Not by make_unique(), which cannot build an aggregate with a timer in place.
   state_.reset(new State{successor, TransferTimer(replica_, strand_.engine.timers),
                          TransferMarks(strand_.engine)});
+  state_->had_stalled_route = !replica_.watch.HasPassedFence();
   cluster_.replicas().OnTransferChanged(replica_);
   ListSubjects();
   if (!strand_.settings.has_uplinks) return SendSubjects();
@@ -193,6 +195,9 @@ void OutgoingTransfer::Work() {
     return replica_.Poke();
   }
   if (strand_.input_rounds() == state.input_rounds) return;
+  // A server behind that route has sent its first messages only to the successor, which would store
+  // them behind the later ones that this leader has had.
+  if (state.had_stalled_route && replica_.watch.HasPassedFence()) return BeginAgain();
   // The successor has all further requests. If they went on making consumers, this would never end.
   state.defers_requests = true;
   ListSubjects() ? SendSubjects() : Freeze();
@@ -201,6 +206,10 @@ void OutgoingTransfer::Work() {
 void OutgoingTransfer::OnTimeout() {
   if (is_frozen_ || !cluster_.servers().HasPausedPeer())
     return Cancel("has not taken over in time");
+  BeginAgain();
+}
+
+void OutgoingTransfer::BeginAgain() {
   const ServerId server = successor();
   Cancel();
   replica_.succession.HandOver(server);

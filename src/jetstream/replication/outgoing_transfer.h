@@ -66,6 +66,7 @@ class OutgoingTransfer : private ReplicaPart {
   bool ListSubjects();
   void SendSubjects();
   void OnTimeout();
+  void BeginAgain();
   void Repeat();
   void Freeze();
   /// Whether the last deliveries have crossed this server's gateways.
