@@ -132,15 +132,21 @@ const Accounts& Deployment::AccountsOf(const Node& node) const {
   return std::ranges::count(leaves, &node) > 0 ? leaf_accounts : accounts;
 }
 
-Deployment::Deployment(Chance chance, bool uses_jwts, bool is_supercluster) {
+Deployment::Deployment(Chance chance, bool uses_jwts, Shape shape) {
+  const bool is_supercluster = shape == Shape::kSupercluster;
+  const bool is_small = shape == Shape::kSmall;
   // Some deployments have most features, since the faults are where they meet.
   const bool is_rich = chance.OneIn(5);
-  const auto has = [&](uint64_t odds) { return is_rich ? !chance.OneIn(4) : chance.OneIn(odds); };
+  const auto has = [&](uint64_t odds) {
+    return !is_small && (is_rich ? !chance.OneIn(4) : chance.OneIn(odds));
+  };
   if (is_supercluster) {
     AddRegions(*this, chance);
   } else {
-    const std::vector<Node*> members = home =
-        AddCluster(*this, "a", is_rich ? 4 : chance.Pick({1, 1, 3, 3, 3, 3, 4, 5}), chance);
+    const int size = is_small  ? chance.Pick({1, 3})
+                     : is_rich ? 4
+                               : chance.Pick({1, 1, 3, 3, 3, 3, 4, 5});
+    const std::vector<Node*> members = home = AddCluster(*this, "a", size, chance);
     if (home.size() > 3 && has(2)) home.pop_back();
     AddJetStream(home, "domain: a", chance);
     if (home.size() > 1 && has(4)) {

@@ -1,6 +1,7 @@
 // The servers, accounts and network that a seed picks.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <vector>
 
@@ -10,9 +11,15 @@
 
 namespace martlet::simulator {
 
+enum class Shape : uint8_t {
+  kAny,
+  kSmall,  // one server or three, and nothing else
+  kSupercluster,
+};
+
 /// Leaf nodes link only APP.
 struct Deployment {
-  Deployment(Chance chance, bool uses_jwts, bool is_supercluster);
+  Deployment(Chance chance, bool uses_jwts, Shape shape);
 
   /// Leaf nodes have theirs in the configuration.
   const Accounts& AccountsOf(const Node& node) const;

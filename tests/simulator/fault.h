@@ -104,6 +104,10 @@ class Fault {
     const int signal = chance_.Pick({SIGTERM, SIGUSR2});
     Begin(signal == SIGTERM ? "stop" : "lame duck mode");
     node_.Stop(signal);
+    if (world_.has_failures() && chance_.OneIn(2)) {
+      Begin("power cut after its stop");
+      node_.CutPower();
+    }
     StartLater();
   }
 
@@ -306,6 +310,11 @@ class Fault {
   void AwaitAim() {
     if (world_.victim != nullptr) return;  // workloads measure from the planned moment
     if (world_.uses_bucket && chance_.OneIn(2)) return AwaitBucketCall();
+    // What was confirmed must be on the disk before anything else brings it there.
+    if (chance_.OneIn(3)) {
+      Wait(chance_.OneIn(2) ? &world_.answered : &world_.changed, Now() + 3 * kSecond);
+      return;
+    }
     if (chance_.OneIn(3)) AwaitRareState(node_.host, Now() + 3 * kSecond);
     if (chance_.OneIn(2)) return;
     node_.host.disk.AwaitSync(Now() + 100 * kMillisecond);

@@ -36,6 +36,9 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   add(std::span(kPlannedKinds).first(planned),
       world.has_failures() ? chance.Between(0, 2) : chance.Between(1, 4));
   if (world.has_failures()) add(kFailureKinds, chance.Between(1, 4));
+  // Half of the failures need a second server.
+  if (world.has_failures() && world.deployment.all.size() == 1)
+    kinds.push_back(chance.Pick({&Fault::PowerCut, &Fault::CrashLoop, &Fault::Restart}));
   if (world.has_failures() && !world.deployment.regions.empty()) kinds.push_back(&Fault::CutRegion);
   if (!world.deployment.regions.empty() && chance.OneIn(2))
     kinds.insert(kinds.end(), 2, &Fault::Move);

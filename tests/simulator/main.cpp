@@ -32,7 +32,7 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --faults KIND    none, planned, one or all, whatever the seed picks
   --workload NAME  only that one of docs/internals/simulator.md
   --operator       operator mode, which every fifth seed has anyway
-  --supercluster   one JetStream in several regions, which every seventh seed has anyway
+  --supercluster   one JetStream in several regions, which one seed in 21 has anyway
   --ignore-syncs   disks lie, which the checks must notice
   --known-faults   also do what is known to lose or double messages
   --first-failure  begin no seed after one has failed

@@ -17,6 +17,8 @@ namespace martlet::simulator {
 namespace {
 
 void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
+  if (only.empty() && world.shape == Shape::kSmall)
+    only = chance.Pick({"model", "model", "model", "stream", "stream", "eager"});
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
   const uint64_t odds = world.victim != nullptr ? 4 : 8;  // such runs are mostly idle
   for (const Workload& workload : kWorkloads) {
@@ -152,11 +154,19 @@ void RunWorld(Chance& chance, const RunOptions& options) {
                                      Faults::kAll, Faults::kAll, Faults::kAll});
   const bool is_of_stores =
       options.workload.empty()
-          ? !options.faults && !options.is_supercluster && options.seed % 11 == 0
+          ? !options.faults && !options.is_supercluster && options.seed % 17 == 0
           : options.workload == "stores";
-  World world(chance.Fork(), is_of_stores ? Faults::kAll : options.faults.value_or(faults),
-              options.uses_jwts || options.seed % 5 == 0,
-              !is_of_stores && (options.is_supercluster || options.seed % 7 == 0));
+  // A small run with one workload takes a fifth of the time, and meets as many faults of a store.
+  const bool is_small = options.workload.empty() && !options.faults && options.seed % 3 != 0;
+  const Shape shape = is_of_stores              ? Shape::kAny
+                      : options.is_supercluster ? Shape::kSupercluster
+                      : is_small                ? Shape::kSmall
+                      : options.seed % 7 == 0   ? Shape::kSupercluster
+                                                : Shape::kAny;
+  World world(
+      chance.Fork(),
+      is_of_stores || shape == Shape::kSmall ? Faults::kAll : options.faults.value_or(faults),
+      options.uses_jwts || options.seed % 5 == 0, shape);
   world.tries_known_faults = options.tries_known_faults;
   PickSizes(chance.Fork());
   StartServers(world, chance, options);

@@ -36,8 +36,8 @@ struct World {
     }
   };
 
-  World(Chance chance, Faults its_faults, bool uses_jwts, bool is_supercluster)
-      : deployment(chance.Fork(), uses_jwts, is_supercluster), faults(its_faults) {
+  World(Chance chance, Faults its_faults, bool uses_jwts, Shape its_shape)
+      : deployment(chance.Fork(), uses_jwts, its_shape), shape(its_shape), faults(its_faults) {
     if (faults == Faults::kPlanned && deployment.all == deployment.home &&
         deployment.home.size() > 1 && chance.OneIn(3))
       without_clients = chance.Pick(deployment.home);
@@ -90,6 +90,7 @@ struct World {
   }
 
   Deployment deployment;
+  const Shape shape;
   const Faults faults;
   /// For Faults::kOne.
   Node* victim = nullptr;
@@ -109,6 +110,9 @@ struct World {
   /// For the operator's step-downs and scaling.
   std::vector<Stream> streams;
   int64_t short_lived_streams = 0;
+  /// Clients Wake() these at each answer, and at each that confirms a change by the API.
+  char answered = 0;
+  char changed = 0;
   int64_t requests = 0;
   int64_t excusable_requests = 0;
   Time first_failure = kNever;

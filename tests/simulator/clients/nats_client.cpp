@@ -1,5 +1,8 @@
 #include "clients/nats_client.h"
 
+#include <array>
+
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 
@@ -14,6 +17,11 @@ bool RemovesFromMovedStream(const World& world, const std::string& request) {
     return request.starts_with("$JS.API.STREAM.PURGE." + name + " ") ||
            request.starts_with("$JS.API.STREAM.MSG.DELETE." + name + " ");
   });
+}
+
+bool ConfirmsChange(const std::string& request) {
+  return std::ranges::any_of(std::array{".CREATE.", ".UPDATE.", ".DELETE.", ".PURGE.", ".PAUSE."},
+                             [&](const char* verb) { return absl::StrContains(request, verb); });
 }
 
 }  // namespace
@@ -182,6 +190,8 @@ void NatsClient::OnAnswer(const Message& message) {
   Trace(Label(), text);
   if (!request.answer) {
     request.answer = message;
+    Wake(&world_.answered);
+    if (ConfirmsChange(request.subject)) Wake(&world_.changed);
     return;
   }
   // docs/guarantees.md: "A client ... that reconnects to another member can get a core message

@@ -104,7 +104,15 @@ class StreamWorkload {
         if (sequence <= floor) Fail("a publish is out of order", id);
         if (world_.IsCalmSince(began)) floor = sequence;
       }
+      if (has_ids && chance.OneIn(4)) Repeat(client, name, chance.Between(1, count));
     }
+  }
+
+  // Its message may have left a queue long ago.
+  void Repeat(NatsClient& client, const std::string& name, int64_t number) {
+    const std::string id = absl::StrCat(name, "-", number);
+    if (std::ranges::none_of(world_.deployment.all, &Node::has_dropped_ids))
+      Observe(client.Retry("log." + name, id, {}, "Nats-Msg-Id: " + id + "\r\n").Number("seq"), id);
   }
 
   void Work(Chance& chance, const std::string& name) {
