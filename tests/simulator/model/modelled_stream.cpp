@@ -154,14 +154,16 @@ void ModelledStream::RemoveSome() {
     return model_.Purge(filter, UINT64_MAX, keep, Now());
   }
   std::vector<Request> requests;
-  std::vector<uint64_t> deleted(static_cast<size_t>(chance_.Between(1, 3)));
+  const uint64_t below = chance_.OneIn(is_long_ ? 6 : 2) ? PickSequence() + 1 : 0;
+  // The commit of a deletion would cover the purge too.
+  const bool purges_alone = below != 0 && chance_.OneIn(2);
+  std::vector<uint64_t> deleted(purges_alone ? 0 : static_cast<size_t>(chance_.Between(1, 3)));
   for (uint64_t& sequence : deleted) {
     sequence = PickSequence();
     requests.push_back(
         {"$JS.API.STREAM.MSG.DELETE.MODEL",
          absl::Substitute(R"({"seq":$0,"no_erase":$1})", sequence, !chance_.OneIn(4))});
   }
-  const uint64_t below = chance_.OneIn(is_long_ ? 12 : 3) ? PickSequence() + 1 : 0;
   if (below != 0) requests.push_back(purge("seq", below));
   AskAll(requests, /*it is not there*/ {10043, 10057});
   for (const uint64_t sequence : deleted) model_.Remove(sequence, Now());
