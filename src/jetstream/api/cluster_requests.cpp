@@ -308,7 +308,8 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
                       answer.json());
   } else {
     for (const char* const name : {"total", "offset", "limit"}) answer.json().Member(name, 0);
-    WriteReplicaInfo(cluster, *replica, true, answer.json());
+    // A member may be elected and not serve yet. Its name would make this state look current.
+    WriteReplicaInfo(cluster, *replica, true, answer.json(), /*names_leader=*/false);
     answer.json().Member("ts", std::string_view(base::GoTime(context.now())));
   }
   SendAnswer(account, context, message, answer);

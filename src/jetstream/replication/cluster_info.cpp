@@ -334,8 +334,10 @@ std::string DescribeMeta(Cluster& cluster) {
   return text;
 }
 
-void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
-                      std::string_view consumer, int64_t consumer_replicas) {
+namespace {
+
+void WriteGroup(Cluster& cluster, const Replica& replica, json::Writer& json,
+                std::string_view consumer, int64_t consumer_replicas, bool names_leader) {
   const raft::Group& group = replica.group();
   const Settings& settings = cluster.engine().settings;
   const std::vector<MemberId> members = MembersOf(cluster, replica);
@@ -346,14 +348,14 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
   json.BeginObject();
   json.OptionalMember("name", settings.cluster_name);
   if (has_peers) json.Member("raft_group", std::string_view(GroupName(replica, consumer)));
-  json.OptionalMember("leader", LeaderName(cluster, group));
+  if (names_leader) json.OptionalMember("leader", LeaderName(cluster, group));
   if (has_peers) {
     if (replica.leads()) {
       json.Member("leader_since", std::string_view(base::GoTime(replica.leadership.since_ns())));
     }
     json.Member("system_account", true);
     json.OptionalMember("traffic_account", settings.system_account_name);
-    WriteMembers(cluster, group, members, false, json);
+    WriteMembers(cluster, group, members, !names_leader, json);
   }
   const auto assignment = cluster.state().Find(replica.key());
   if (assignment != nullptr &&
@@ -361,6 +363,13 @@ void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& js
     WriteDesired(cluster, *assignment, json);
   }
   json.EndObject();
+}
+
+}  // namespace
+
+void WriteClusterInfo(Cluster& cluster, const Replica& replica, json::Writer& json,
+                      std::string_view consumer, int64_t consumer_replicas) {
+  WriteGroup(cluster, replica, json, consumer, consumer_replicas, /*names_leader=*/true);
 }
 
 void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& json) {
@@ -397,7 +406,7 @@ void WriteGroupNames(const Replica& replica, bool of_consumers, json::Writer& js
 }
 
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
-                      json::Writer& json) {
+                      json::Writer& json, bool names_leader) {
   const ReplicaStore& store = replica.store();
   if (with_config) {
     json.Key("config");
@@ -405,7 +414,7 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
   }
   json.Member("created", std::string_view(base::GoTime(store.declared_ns())));
   WriteLogState(*store.log(), store.consumers(), json);
-  WriteClusterInfo(cluster, replica, json);
+  WriteGroup(cluster, replica, json, {}, 0, names_leader);
   // As in the reference, only the leader knows how far they are.
   const auto write_origin = [&](const StreamSource& origin) {
     json.BeginObject();

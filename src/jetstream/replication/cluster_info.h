@@ -38,7 +38,7 @@ void WriteAlternates(Cluster& cluster, const Replica& replica, json::Writer& jso
 void WriteGroupNames(const Replica& replica, bool of_consumers, json::Writer& json);
 /// The members of a stream's info, from a replica that does not lead.
 void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config,
-                      json::Writer& json);
+                      json::Writer& json, bool names_leader = true);
 /// The same for one of its consumers, as a whole object.
 void WriteReplicaConsumer(Cluster& cluster, const Replica& replica, const ConsumerRecord& consumer,
                           json::Writer& json);
