@@ -29,7 +29,9 @@ std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size
   const char* const compression = chance.OneIn(8) ? "s2_fast" : "off";
   Node* const seed =
       members[chance.Bits() % std::min<size_t>(members.size(), 3)];  // with JetStream
-  const std::string routes = Urls(chance.OneIn(4) ? std::vector{seed} : members, 6222);
+  const bool has_seed = chance.OneIn(4);
+  if (has_seed && deployment.all.empty()) deployment.seed = seed;
+  const std::string routes = Urls(has_seed ? std::vector{seed} : members, 6222);
   for (Node* const node : members) {
     deployment.all.push_back(node);
     node->config = absl::Substitute(

@@ -35,6 +35,8 @@ struct Deployment {
   std::deque<Node> nodes;
   /// The servers with the streams and MQTT. Their cluster may have one more without either.
   std::vector<Node*> home;
+  /// Of `home`, if its routes name only one server.
+  Node* seed = nullptr;
   std::vector<Node*> behind_gateway;
   /// The clusters with one JetStream, from `home` on. Empty: it has the scope `cluster`.
   std::vector<std::vector<Node*>> regions;

@@ -81,6 +81,18 @@ class StoreAccidents {
     node.Start();
   }
 
+  // docs/replication.md: "Empty servers whose routes name only each other look like a new cluster."
+  void StartMajorityEmpty() {
+    Node* const seed = world_.deployment.seed;
+    if (std::ranges::count(Majority(), seed) > 0) {
+      StartEmpty(*seed);
+      Sleep(kTimeout);  // until the others have reconnected
+    }
+    for (Node* const node : Majority()) {
+      if (node != seed) StartEmpty(*node);
+    }
+  }
+
   void AwaitReplicas() {
     AwaitHealth(world_);
     for (const Time deadline = Now() + 60 * kSecond; nodes_.size() > 1; Sleep(kSecond)) {
@@ -201,7 +213,7 @@ class StoreAccidents {
   void EmptyMajority() {
     Expect(Cause::kLostStores);
     for (Node* const node : Majority()) node->Stop(SIGKILL);
-    for (Node* const node : Majority()) StartEmpty(*node);
+    StartMajorityEmpty();
   }
 
   void RescueMinority() {
@@ -213,7 +225,7 @@ class StoreAccidents {
       Ask("sys", "SERVER.REMOVE", AsPeer(*node), /*no member*/ {10044});
     Ask("app", "STREAM.RESCUE.MODEL", "", /*it has a leader*/ {10009});
     RunRounds(10);
-    for (Node* const node : Majority()) StartEmpty(*node);
+    StartMajorityEmpty();
   }
 
   void LoseOnlyReplica() {
