@@ -46,6 +46,7 @@ void RemoteClients::Open() {
 
 void RemoteClients::Close() {
   may_open_ = is_open_ = false;
+  timer_.Disarm();
   followed_.clear();
   UnsubscribeAll();
 }
@@ -201,6 +202,26 @@ void RemoteClients::Read(const Event& event) {
     const int64_t room = std::max<int64_t>(limit - Sum(followed, kind, is_new_limit), 0);
     CloseSurplusClients(context_, *account, kind, room,
                         is_new_limit ? 0 : context_.now_ns - late_ns);
+  }
+  followed.settles_at_ms = context_.timers.now() + kConnsLateMs;
+  if (!timer_.armed()) context_.timers.Arm(timer_, kConnsLateMs);
+}
+
+// The servers with the newest clients have closed those by now, and have told so.
+void RemoteClients::CloseLastingSurplus() {
+  for (auto& [account, followed] : followed_) {
+    if (followed.settles_at_ms == 0) continue;
+    if (context_.timers.now() < followed.settles_at_ms) {
+      context_.timers.Arm(timer_, kConnsLateMs);
+      continue;
+    }
+    followed.settles_at_ms = 0;
+    for (const SeatKind kind : kSeatKinds) {
+      const int64_t limit = SeatLimit(context_.versions.Find(account), kind);
+      if (limit >= 0)
+        CloseSurplusClients(context_, account, kind,
+                            std::max<int64_t>(limit - Sum(followed, kind, true), 0));
+    }
   }
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/timer_wheel.h"
 #include "session/login/client_seat.h"
 #include "session/system/service.h"
 #include "session/vocabulary.h"
@@ -19,8 +20,9 @@ namespace martlet::session {
 /// an operator, an account of the same name beyond a link may be another tenant's.
 ///
 /// The events come late, so servers can admit too many at once. Then the clients that have just
-/// come are closed. When a limit is lowered, servers keep their clients in the order of their ids,
-/// so that they do not all close the same surplus.
+/// come are closed. When a limit is lowered, or a surplus outlasts that, as after a partition,
+/// servers keep their clients in the order of their ids, so that they do not all close the same
+/// surplus.
 ///
 /// Bound:  kServersMax counts for each account with a limit, and kBytesMax of unread events.
 /// Thread: its shard's; each shard with clients has one.
@@ -63,6 +65,7 @@ class RemoteClients final : public Service {
     std::vector<Count> counts;
     uint64_t asks_until_ms = 0;     // later, the repeated events have told everything
     uint64_t changed_until_ms = 0;  // the limit is new
+    uint64_t settles_at_ms = 0;     // then its last event has had all its effects; 0: that is over
   };
 
   struct Event {
@@ -73,6 +76,7 @@ class RemoteClients final : public Service {
   void Follow(const accounts::Version& version);
   void Ask(AccountId account, Followed& followed);
   void Read(const Event& event);
+  void CloseLastingSurplus();
   // Of all servers, or of those whose id is lower than that of this one.
   int64_t Sum(Followed& followed, SeatKind kind, bool only_earlier);
 
@@ -84,6 +88,7 @@ class RemoteClients final : public Service {
   std::vector<std::string> to_ask_;
   std::vector<Event> events_;
   size_t event_bytes_ = 0;
+  base::Timer timer_ = base::Timer::Bind<&RemoteClients::CloseLastingSurplus>(this);
 };
 
 }  // namespace martlet::session

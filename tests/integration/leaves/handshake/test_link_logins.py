@@ -6,7 +6,7 @@ import pytest
 from link_peers import VIOLATION, Leaf
 
 from account_user import User, accounts
-from harness import wait_for
+from harness import free_port, wait_for
 from jwts import Key, user_jwt
 from login_stage import Login, Realm, Request
 
@@ -95,6 +95,25 @@ def test_the_limit_holds_for_the_cluster(nodes):
     wait_for(is_refused, "a refusal by the other member")
     first.close()
     wait_for(lambda: not is_refused(), "room on the other member")
+
+
+def test_a_surplus_ends_when_the_members_meet(nodes):
+    top = accounts(A="limits {max_leafnodes: 1}")
+    ports = free_port(), free_port()
+    cluster = "cluster {name: H, listen: 127.0.0.1:%d, routes: [%s]}"
+    one, other = (nodes.node(f"H{port}", None, leaf_port=free_port(), top=top, cluster=cluster % (port, ""))
+                  for port in ports)
+    links = [Leaf(hub, "a").admitted() for hub in (one, other)]
+    time.sleep(3.1)  # links that have just come are closed by another rule
+    other.change(cluster=cluster % (ports[1], f"nats://127.0.0.1:{ports[0]}"))
+    events = "$SYS.SERVER.ACCOUNT.A.CONNS"
+    wait_for(lambda: all(events in hub.get("/routez?subs=1").body for hub in (one, other)), "the interest")
+    for hub in one, other:
+        User(hub, "a").close()  # or the hub would repeat its count only after 30 s
+    wait_for(lambda: len(one.links()) + len(other.links()) < 2, "the end of one link")
+    kept, closed = links if one.links() else reversed(links)
+    assert closed.ending() == FULL
+    assert kept.is_alive()
 
 
 def test_a_reload_closes_only_links_whose_user_has_changed(nodes, own):
