@@ -44,8 +44,8 @@ def test_it_covers_85_percent():
     build()
     for counters in BUILD.rglob("*.gcda"):
         counters.unlink()
-    subprocess.run([BUILD / "tests/simulator/simulator", "--seed", str(fresh_seeds.fresh_seed(1)), "--seeds", str(SEEDS)],
-                   check=True)
+    seeds = ["--seed", str(fresh_seeds.fresh_seed(1)), "--seeds", str(SEEDS)]
+    subprocess.run([BUILD / "tests/simulator/simulator", *seeds], check=True)
     covered, total = collections.Counter(), collections.Counter()
     for path, lines in count_lines().items():
         covered[os.path.dirname(path)] += len(+lines)

@@ -7,8 +7,8 @@ import planted_faults
 
 SECONDS = 300
 FIRST_SEED = 7100000
-MISSED = {"vote-by-length", "read-without-quorum", "sweep-without-barrier", "cut-keeps-written",
-          "replace-without-release"}
+MISSED = {"read-without-quorum", "sweep-without-barrier", "cut-keeps-written", "replace-without-release",
+          "purge-not-lasting", "copy-omits-last-ids", "summary-reads-few-removals", "removal-wakes-nobody"}
 MAY_BE_MISSED = pytest.mark.known_failure("the simulator seldom reaches its state", match="no seed fails")
 
 

@@ -162,7 +162,9 @@ class StoreAccidents {
     Stop(node);
     if (chance_.OneIn(2)) RunRounds(5);
     const bool hits_log = chance_.OneIn(3);
-    NoteCause(hits_log ? Cause::kDamagedLog : Cause::kDamagedBlock, node.host, kNever);
+    if (hits_log) NoteCause(Cause::kDamagedLog, node.host, kNever);
+    // The file of a large entry may be a block too.
+    NoteCause(Cause::kDamagedBlock, node.host, kNever);
     for (int64_t left = chance_.Between(1, 3); left > 0; --left) {
       const auto files =
           !hits_log ? FindBlocks(node.host)

@@ -104,7 +104,7 @@ class StreamWorkload {
         if (sequence <= floor) Fail("a publish is out of order", id);
         if (world_.IsCalmSince(began)) floor = sequence;
       }
-      if (has_ids && chance.OneIn(4)) Repeat(client, name, chance.Between(1, count));
+      if (has_ids && chance.OneIn(4)) Repeat(client, name, chance.Between(1, std::max(count, 1)));
     }
   }
 
