@@ -187,6 +187,15 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
                " ms late. The cluster has lengthened its timeouts, so a failover takes longer.",
            "Give that server more CPU, or less work."});
     }
+    const std::string& domain = cluster.engine().settings.options.domain;
+    if (status != nullptr && status->domain && *status->domain != domain) {
+      out.push_back(
+          {"domain", Severity::kWarning,
+           "Server " + server.name + " has the JetStream domain '" + *status->domain +
+               "', and this server has '" + domain +
+               "'. Requests with a domain fail while a server with another one leads their stream.",
+           "Set the same jetstream.domain on all members, and restart those that have changed."});
+    }
   }
 }
 

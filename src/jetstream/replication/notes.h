@@ -132,6 +132,7 @@ struct Status {
   bool confirms_stores = false;               // its setting
   bool is_confirmed = false;                  // its store, by an operator
   std::vector<Unconfirmed> unconfirmed = {};  // they have no meta state to tell them why
+  std::optional<std::string> domain = {};     // 0.3.0 does not say
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -162,6 +163,7 @@ struct Status {
     field("confirms_stores", self.confirms_stores);
     field("is_confirmed", self.is_confirmed);
     field("unconfirmed", self.unconfirmed);
+    field("domain", self.domain);
   }
 };
 

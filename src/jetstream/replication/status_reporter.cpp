@@ -95,7 +95,8 @@ void StatusReporter::SendStatus() {
       .sends_receipts = true,
       .confirms_stores = settings.options.confirm_stores,
       .is_confirmed = cluster_.membership().is_confirmed,
-      .unconfirmed = FindUnconfirmed()};
+      .unconfirmed = FindUnconfirmed(),
+      .domain = settings.options.domain};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});

@@ -69,6 +69,15 @@ def test_can_stop_notices_a_file_with_which_a_member_would_not_return(new_cluste
     assert can_stop(martlet, last)[0] == 0
 
 
+def test_a_member_with_another_domain_is_diagnosed(new_cluster):
+    first, _, last = new_cluster().members
+    assert "domain" not in kinds(first)
+    last.end()
+    last.configure(last.base.replace("jetstream {", "jetstream {domain: typo, ") + accounts())
+    last.start()
+    wait_for(lambda: "domain" in kinds(first) and "domain" in kinds(last), "the diagnoses")
+
+
 def test_a_seed_without_routes_is_warned(new_cluster):
     seed = new_cluster(from_seed=True).members[0]
     assert "no_routes" not in kinds(seed)
