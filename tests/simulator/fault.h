@@ -167,6 +167,10 @@ class Fault {
     node_.is_gone = true;
     NoteCause(Cause::kLostServer, node_.host, kNever);
     Last();
+    // Routes would otherwise keep its subscriptions until their pings fail, for up to 90 s.
+    for (const Node* const other : world_.deployment.all) {
+      if (other != &node_) ResetConnections(*other, node_.host);
+    }
   }
 
   // Each leader is cut off until soon after the next one is elected, so logs diverge. If only the

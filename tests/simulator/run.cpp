@@ -60,10 +60,6 @@ void CheckMovesEnd(World& world, Chance& chance) {
 }
 
 void CheckInterestEnds(World& world, Chance& chance) {
-  // An idle route or link learns only by its pings that a host is gone for good.
-  constexpr Time kPingsFail = 100 * kSecond;
-  if (std::ranges::any_of(world.deployment.all, &Node::is_gone))
-    Sleep(std::max<Time>(0, world.last_failure + kPingsFail - Now()));
   NatsClient client(world, chance, "last");
   for (const char* const subject : {"events.a", "echo", "watched", "sensors.a"})
     client.Request(subject, "", /*no responders*/ {503});
