@@ -1,6 +1,7 @@
 // What was answered outlives the machine.
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -266,6 +267,25 @@ TEST(Durability, AStreamIsAsItWasMade) {
   disk.Crash();
   world.Start();
   EXPECT_NE(world.Ask("$JS.API.STREAM.INFO.S", "").find("10059"), std::string::npos);
+}
+
+TEST(Durability, ARetriedRemovalIsAnsweredOnlyOnceItIsStored) {
+  for (const auto& [verb, body] : {std::pair("PURGE", R"({"seq":2})"),
+                                   std::pair("MSG.DELETE", R"({"seq":1,"no_erase":true})")}) {
+    store::SimulatedDisk disk(1);
+    World world(&disk);
+    MakeStream(world);
+    for (const char* const text : {"x", "y"}) world.Ask("s.a", text);
+    const std::string subject = std::string("$JS.API.STREAM.") + verb + ".S";
+    disk.FailAfter(0);
+    for (int tries = 0; tries < 2; ++tries)
+      EXPECT_NE(world.Ask(subject, body).find("10077"), std::string::npos) << verb << tries;
+    disk.Heal();
+    EXPECT_EQ(world.Ask(subject, body).find("10077"), std::string::npos) << verb;
+    disk.Crash();
+    world.Start();
+    EXPECT_EQ(world.Find("S")->log().state().messages, 1U) << verb;
+  }
 }
 
 TEST(Durability, AMessageIdIsKnownAfterAStart) {
