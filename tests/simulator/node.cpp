@@ -40,6 +40,8 @@ void Node::OnLog(const std::string& line) {
     Fail("a server fails", host.name + " " + line);
   is_ready_ |= absl::StrContains(line, "Server is ready");
   has_dropped_ids |= host.disk.is_full && absl::StrContains(line, "no room for the message ids");
+  has_torn_commit |= absl::StrContains(line, "were being written in a crash") &&
+                     !IsPresent(Cause::kDamagedBlock, &host);
   const bool has_failed = absl::StrContains(line, "[ERR] Upgrade");
   if (absl::StrContains(line, "[ERR]") && !has_failed && !IsLogLineExcused(host, line))
     Fail("no fault explains an error", host.name + " " + line);

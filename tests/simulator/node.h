@@ -32,6 +32,8 @@ class Node {
   Host& host;
   /// Its log has said that a full disk has cost message ids, as docs/guarantees.md allows.
   bool has_dropped_ids = false;
+  /// A power cut has torn a large commit before its acks, which leaves a gap in the sequences.
+  bool has_torn_commit = false;
   /// It is down, and never returns.
   bool is_gone = false;
   std::string config;

@@ -48,6 +48,7 @@ struct World {
   }
 
   bool has_failures() const { return faults >= Faults::kOne; }
+  bool MayHaveGaps() const { return std::ranges::any_of(deployment.all, &Node::has_torn_commit); }
   /// Whether it is a member that only ever loses one other. Other regions may answer through that.
   bool IsSpared(const Node& node) const {
     return failure == Failure::kOutage && deployment.regions.empty() && &node != victim &&

@@ -133,6 +133,7 @@ void ModelledStream::PublishSome() {
 }
 
 void ModelledStream::Enter(const Publish& publish, Time began) {
+  while (publish.sequence > model_.last() + 1 && world_.MayHaveGaps()) model_.Skip();
   if (publish.sequence != model_.last() + 1)
     Fail("a publish has a wrong sequence",
          absl::StrCat(publish.sequence, " after ", model_.last()));
@@ -238,7 +239,8 @@ void ModelledStream::CheckState() {
     if (const uint64_t got = info.Number("state." + field); got != value)
       Fail("a state differs from the model", absl::StrCat(field, " is ", got, ", not ", value));
   }
-  if (const std::string lost = JsonField(info.body, "state.lost.msgs"); lost.starts_with('['))
+  if (const std::string lost = JsonField(info.body, "state.lost.msgs");
+      lost.starts_with('[') && !world_.MayHaveGaps())
     Fail("a loss is reported", lost);
 }
 

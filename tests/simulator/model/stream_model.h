@@ -46,6 +46,7 @@ class StreamModel {
 
   /// `now` is when the client has learned of the operation's result.
   void Append(Stored message, Time now);
+  void Skip() { gone_from_[++last_] = 0; }
   void Remove(uint64_t sequence, Time now);
   /// Removes those below a sequence, or all but the last so many.
   void Purge(const std::string& filter, uint64_t below, int64_t keep, Time now);

@@ -175,7 +175,8 @@ class StreamWorkload {
   }
 
   void CheckDelivered() {
-    while (log_.last() < ids_.size()) {
+    for (const auto& [sequence, id] : ids_) {
+      while (log_.last() + 1 < sequence && world_.MayHaveGaps()) log_.Skip();
       log_.Append({"log.any"}, Now());
       FailIfBroken(work_.CheckEnd(log_.last(), Now()), work_, log_.last());
     }
@@ -185,7 +186,7 @@ class StreamWorkload {
     NatsClient client(world_, chance_, "stream-check");
     client.Idle(kSecond);
     const Message info = client.Retry("$JS.API.STREAM.INFO.LOG", "");
-    if (info.Number("state.last_seq") != ids_.size() ||
+    if (info.Number("state.last_seq") != log_.last() ||
         info.Number("state.messages") != (retention_ == "limits" ? ids_.size() : 0))
       Fail("a stream has a wrong state",
            absl::StrCat(ids_.size(), " known, ", JsonField(info.body, "state")));
