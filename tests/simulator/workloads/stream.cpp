@@ -71,7 +71,11 @@ class StreamWorkload {
     const std::string what = absl::StrCat(id, " as ", sequence);
     if (ids_.try_emplace(sequence, id).first->second != id)
       Fail("two messages have one sequence", what);
-    if (sequences_.try_emplace(id, sequence).first->second != sequence)
+    // docs/guarantees.md: "The ids of removed messages are lost only with a damaged file or a full
+    // disk, which the log reports"
+    if (sequences_.try_emplace(id, sequence).first->second != sequence &&
+        (retention_ == "limits" ||
+         std::ranges::none_of(world_.deployment.all, &Node::has_dropped_ids)))
       Fail("a message is stored twice", what);
   }
 
