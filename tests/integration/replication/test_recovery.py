@@ -246,7 +246,7 @@ def test_the_removal_of_a_lost_majority_names_the_rescue(new_cluster):
         member.wipe()
 
     def is_advised():
-        return any("Send $JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.running())
+        return any("Start it, or send $JS.API.STREAM.RESCUE.S" in member.log() for member in cluster.running())
     for member in lost:
         cluster.meta_leader()
         wait_for(lambda: sum(one.get("offline", False) for one in
