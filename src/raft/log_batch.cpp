@@ -119,4 +119,17 @@ std::string LogState::Encode() const {
   return text;
 }
 
+std::optional<LogReach> LogReach::Parse(std::string_view text) {
+  FieldReader reader(text);
+  const LogReach reach{reader.Number(), reader.Ordinal(), reader.Ordinal()};
+  if (!reader.ok()) return std::nullopt;
+  return reach;
+}
+
+std::string LogReach::Encode() const {
+  std::string text;
+  AppendNumbers(text, secret, segment, batch);
+  return text;
+}
+
 }  // namespace martlet::raft

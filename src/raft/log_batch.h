@@ -76,4 +76,15 @@ struct LogState {
   std::vector<Member> members;
 };
 
+/// A batch that was durable. Without this record, a log that has lost its end would look like one
+/// whose last writes never came.
+struct LogReach {
+  static std::optional<LogReach> Parse(std::string_view text);
+  std::string Encode() const;
+
+  uint64_t secret = 0;   // tells it from the record of an earlier log
+  uint64_t segment = 0;  // 0: none
+  uint64_t batch = 0;
+};
+
 }  // namespace martlet::raft

@@ -35,6 +35,7 @@ SharedLog::SharedLog(store::Disk& disk, const Tuning& tuning, uint64_t secret, u
       tuning_(tuning),
       directory_(DirectoryOf(shard)),
       state_file_(disk, directory_ + "/state"),
+      reach_file_(disk, directory_ + "/reached"),
       payloads_(disk, directory_),
       secret_(secret) {}
 
@@ -207,6 +208,16 @@ bool SharedLog::SaveState() {
   return state_saved_;
 }
 
+// Each batch vouches for those before it, so this is needed only where a later one cannot: in a
+// file that may be emptied whole, and when the log has come to rest. No change waits for it, so
+// after a failure the next write tries again.
+void SharedLog::SaveReach() {
+  if (file_ == nullptr || segments_.back().bytes == 0) return;
+  const LogReach reach{secret_, segments_.back().number, next_batch_ - 1};
+  const bool is_due = reach.segment != reach_.segment || (sealed_ && reach.batch != reach_.batch);
+  if (is_due && reach_file_.Save(reach.Encode(), /*sync=*/true)) reach_ = reach;
+}
+
 // Returns the first segment that may stay.
 uint64_t SharedLog::PressedBelow() const {
   // Entries that are not applied would only move from segment to segment.
@@ -263,6 +274,7 @@ void SharedLog::KeepSpare(const Segment& segment, std::vector<uint64_t>& freed) 
 }
 
 bool SharedLog::FreeSegments() {
+  SaveReach();
   std::vector<uint64_t> freed;
   const Segment oldest = segments_.empty() ? Segment() : segments_.front();
   for (; !segments_.empty() && segments_.front().number < free_below_; segments_.pop_front()) {

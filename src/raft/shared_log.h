@@ -115,6 +115,7 @@ class SharedLog {
 
   bool LoadSegment(uint64_t number, Replay& replay);
   bool LoadSegments();
+  bool LoadReach();
   bool ReplayRecord(const LogRecord& record, uint64_t segment, Replay& replay);
   void GiveUpSegments();
   MemberPtr& Add(GroupId group, MemberId id);
@@ -132,6 +133,7 @@ class SharedLog {
   bool BeginSegment();
   std::unique_ptr<store::File> ReuseSpare(uint64_t number);
   bool SaveState();
+  void SaveReach();
   uint64_t Bytes() const;
   bool IsDrainDue() const;
   void Review();
@@ -143,6 +145,8 @@ class SharedLog {
   const Tuning& tuning_;
   const std::string directory_;
   store::Checkpoint state_file_;
+  store::Checkpoint reach_file_;
+  LogReach reach_;  // as loaded or saved last
   PayloadFiles payloads_;
   uint64_t secret_;
   std::map<std::pair<GroupId, MemberId>, MemberPtr> members_;

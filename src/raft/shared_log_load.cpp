@@ -14,6 +14,7 @@ struct SharedLog::Replay {
   };
 
   bool damaged = false;
+  bool has_batch = false;                 // in the last segment that was read
   std::optional<uint64_t> durable_below;  // according to the last batch
   std::vector<Record> in_doubt;           // of the batches from there on
 };
@@ -27,13 +28,20 @@ bool SharedLog::Load() {
     if (directory_ + "/" + name == PathOf(number)) leftovers_.insert(number);
     payloads_.OnFound(name);
   }
-  if (!LoadSegments()) return false;
+  if (!LoadReach() || !LoadSegments()) return false;
   for (const uint64_t number : payloads_.Segments()) {
     if (std::ranges::count(segments_, number, &Segment::number) > 0) continue;
     leftovers_.insert(number);
     if (segments_.empty()) next_segment_ = std::max(next_segment_, number + 1);
   }
   return true;
+}
+
+bool SharedLog::LoadReach() {
+  std::string text;
+  if (reach_file_.Load(text)) reach_ = LogReach::Parse(text).value_or(LogReach());
+  if (reach_file_.refused()) disk_.SetError(reach_file_.read_error(), 0);
+  return !reach_file_.refused();
 }
 
 bool SharedLog::LoadSegments() {
@@ -45,7 +53,8 @@ bool SharedLog::LoadSegments() {
   }
   if (!found) {
     // The state is durable before the first segment is made.
-    members_unknown_ = state_file_.has_both_files() || !leftovers_.empty();
+    members_unknown_ = state_file_.has_both_files() || !leftovers_.empty() || reach_.segment != 0;
+    reach_ = {};
     if (members_unknown_) GiveUpSegments();
     return true;
   }
@@ -55,6 +64,7 @@ bool SharedLog::LoadSegments() {
     return false;
   }
   secret_ = state->secret;
+  if (reach_.secret != secret_) reach_ = {};
   next_segment_ = state->next_segment;
   next_batch_ = state->first_batch;
   members_unknown_ = state->members_unknown;
@@ -69,6 +79,8 @@ bool SharedLog::LoadSegments() {
        ++number) {
     replay.damaged = !leftovers_.contains(number);
     if (!replay.damaged && !LoadSegment(number, replay)) return false;
+    replay.damaged |=
+        number == reach_.segment && (!replay.has_batch || next_batch_ <= reach_.batch);
   }
   if (replay.damaged) {
     GiveUpSegments();
@@ -118,6 +130,7 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
     }
     place.offset += batch->bytes;
   }
+  replay.has_batch = place.offset > 0;
   for (; place.offset < text.size() && !replay.damaged; place.offset += store::kPageBytes) {
     const std::optional<LogBatch> later = DecodeBatch(text, place, disk_.cipher());
     if (!later) continue;

@@ -90,7 +90,7 @@ bool SharedLog::Destroy() {
   for (const uint64_t segment : leftovers_) {
     if (!payloads_.Remove(segment) || !disk_.Discard(PathOf(segment))) return false;
   }
-  return disk_.SyncDirectory(directory_) && state_file_.Remove() &&
+  return reach_file_.Remove() && disk_.SyncDirectory(directory_) && state_file_.Remove() &&
          disk_.SyncDirectory(directory_) && disk_.Discard(directory_) &&
          disk_.SyncDirectory(DirectoryOf(0));
 }

@@ -46,15 +46,18 @@ void FlipBit(Host& host, const FileSystem::Place& file, Chance& chance) {
   open.WriteAt(offset, {&byte, 1});
 }
 
+void CutFile(Host& host, const FileSystem::Place& file, uint64_t size) {
+  Trace("FAULT", absl::StrCat(host.name, " ", file.name, " ends at ", size));
+  DiskFile(host.disk, *file.inode).Resize(size);
+}
+
 void DamageFile(Host& host, const FileSystem::Place& file, Chance& chance) {
   if (chance.OneIn(3)) return FlipBit(host, file, chance);
   if (chance.OneIn(3)) {
     Trace("FAULT", absl::StrCat(host.name, " ", file.name, " is lost"));
     return host.disk.SetNames({{file, nullptr}});
   }
-  const uint64_t size = chance.OneIn(2) ? 0 : chance.Bits() % file.inode->size;
-  Trace("FAULT", absl::StrCat(host.name, " ", file.name, " ends at ", size));
-  DiskFile(host.disk, *file.inode).Resize(size);
+  CutFile(host, file, chance.OneIn(2) ? 0 : chance.Bits() % file.inode->size);
 }
 
 void EmptyStore(Host& host) {

@@ -18,6 +18,7 @@ std::vector<FileSystem::Place> FindFiles(const Host& host, const std::string& di
 std::vector<FileSystem::Place> FindBlocks(const Host& host);
 
 void FlipBit(Host& host, const FileSystem::Place& file, Chance& chance);
+void CutFile(Host& host, const FileSystem::Place& file, uint64_t size);
 /// Removes it, empties it, cuts it short or flips a bit.
 void DamageFile(Host& host, const FileSystem::Place& file, Chance& chance);
 void EmptyStore(Host& host);

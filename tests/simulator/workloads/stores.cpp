@@ -25,7 +25,8 @@ class StoreAccidents {
     std::vector kinds = {&Self::DamageDerivedFiles, &Self::ChangeKey};
     if (nodes_.size() > 1) {
       kinds.insert(kinds.end(),
-                   {&Self::DamageOneStore, &Self::DamageOneStore, &Self::DamageAllReplicas,
+                   {&Self::DamageOneStore, &Self::DamageOneStore,
+                    &Self::CutLogBesideLaggingReplicas, &Self::DamageAllReplicas,
                     &Self::DamageAllReplicas, &Self::RestoreSnapshot, &Self::EmptyMajority,
                     &Self::RescueMinority, &Self::LoseOnlyReplica, &Self::RemoveServer});
     }
@@ -178,6 +179,30 @@ class StoreAccidents {
     }
     damaged_ = {&node};
     node.Start();
+  }
+
+  // The only copy of the last messages that is up has lost them, so no leader may be elected.
+  void CutLogBesideLaggingReplicas() {
+    Node& node = *nodes_[0];
+    const auto first = std::span(nodes_).first((nodes_.size() + 1) / 2);
+    for (Node* const lagging : first.subspan(1)) Stop(*lagging);
+    RunRounds(5);
+    // Only a log at rest has recorded its end.
+    const bool is_at_rest = chance_.OneIn(2);
+    for (Time synced = Now(); is_at_rest && Now() < synced + 2 * kSecond;) {
+      node.host.disk.AwaitSync(synced + 2 * kSecond);
+      if (Now() < synced + 2 * kSecond) synced = Now();
+    }
+    const auto current = std::span(nodes_).subspan(first.size());
+    for (Node* const one : current) one->Stop(SIGKILL);
+    node.Stop(SIGKILL);
+    NoteCause(Cause::kDamagedLog, node.host, kNever);
+    for (const auto& file : FindFiles(node.host, "/store/martlet/raft",
+                                      [](std::string_view name) { return name.ends_with(".log"); }))
+      CutFile(node.host, file, is_at_rest ? chance_.Bits() % file.inode->size : 0);
+    for (Node* const one : first) one->Start();
+    Sleep(chance_.Between(3 * kSecond, 15 * kSecond));
+    for (Node* const one : current) one->Start();
   }
 
   // Each replica loses other sequences, so each message is left on some.

@@ -100,6 +100,42 @@ TEST(RaftLog, AMissingFileIsNoticed) {
   }
 }
 
+TEST(RaftLog, AnEmptiedFileIsNoticedAfterEachWrite) {
+  for (int entries = 0; entries < 20; ++entries) {
+    World world(1, 1, kSmallLog);
+    world.FoundAndElect({1});
+    CommitSome(world, entries);
+    world[1].Stop();
+    int newest = 1;
+    while (!world[1].disk.IsMissing("raft/" + std::to_string(newest + 1) + ".log")) ++newest;
+    world[1].disk.files.Truncate("raft/" + std::to_string(newest) + ".log", 0);
+    ASSERT_TRUE(world[1].Start());
+    EXPECT_EQ(world[1].group().failure(), "its log is damaged") << entries << " entries";
+  }
+}
+
+TEST(RaftLog, ALogAtRestCannotBeCutUnnoticed) {
+  for (size_t page = 0; page < 6; ++page) {
+    World world(1);
+    world.FoundAndElect({1});
+    CommitSome(world, 5);
+    world.Run(1500);
+    world[1].Stop();
+    world[1].disk.files.Truncate("raft/1.log", page * store::kPageBytes);
+    ASSERT_TRUE(world[1].Start());
+    EXPECT_EQ(world[1].group().failure(), "its log is damaged") << "page " << page;
+  }
+}
+
+TEST(RaftLog, ADamagedRecordOfItsReachCostsNothing) {
+  World world(1);
+  world.FoundAndElect({1});
+  world.Run(1500);
+  world[1].Stop();
+  for (const char* path : {"raft/reached.a", "raft/reached.b"}) world[1].disk.files.Flip(path);
+  ExpectAllAfterRestart(world);
+}
+
 TEST(RaftLog, OneDamagedStateFileCostsNothing) {
   for (const char* path : {"raft/state.a", "raft/state.b"}) {
     World world(1);

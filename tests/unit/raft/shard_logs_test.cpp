@@ -123,8 +123,9 @@ TEST(ShardLogs, AMergeLeavesOnlyWhatTheLastReleaseReads) {
   EXPECT_EQ(store::ReadFormat(disk), store::Format::kRaftFiles);
   ASSERT_TRUE(MergeLogs(disk, 1));
   EXPECT_EQ(store::ReadFormat(disk), store::Format::kMember);
-  EXPECT_THAT(disk.Files(),
-              testing::Each(testing::MatchesRegex("format|raft/state.[ab]|raft/[0-9]+.log")));
+  EXPECT_THAT(
+      disk.Files(),
+      testing::Each(testing::MatchesRegex("format|raft/(state|reached).[ab]|raft/[0-9]+.log")));
   EXPECT_EQ(ReadMembers(disk, 1), contents);
 }
 
