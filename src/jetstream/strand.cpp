@@ -180,7 +180,7 @@ void Strand::CheckConsumers() {
   idle_consumers.DrainWhile([&](Consumer& consumer) {
     const bool is_inactive = consumer.CheckInactive();
     steps += is_inactive ? kDeleteSteps : 1;
-    if (is_inactive && stream->consumers().Delete(consumer)) consumer.RetryInactive();
+    if (is_inactive && stream->consumers().Delete(consumer)) consumer.inactivity().Retry();
     return slice.has_room();
   });
 }

@@ -131,7 +131,7 @@ void Consumer::Begin() {
   purges_ = stream_.consumers().purges();
   stream_.account().catalog().Add(&Totals::consumers, 1);
   Subscribe();
-  SetIdleLimit();
+  inactivity_.SetThreshold(config_.inactive_threshold_ns);
   SetRate();
   if (config_.replay_policy == ReplayPolicy::kOriginal) {
     pace_.ReplayUpTo(stream_.log().state().last_sequence);
@@ -142,7 +142,7 @@ void Consumer::Begin() {
     CheckInterest();
   }
   shared_.Touch();
-  ArmIdleTimer();
+  inactivity_.Watch(config_.is_push() && push_.bound());
 }
 
 bool Consumer::HasPositionOf(const ConsumerRecord& record) const {
@@ -340,13 +340,8 @@ void Consumer::CheckInterest() {
     context_.ArmAt(follower_timer_, context_.now() + 5 * kSecondNs);
   }
   if (!has_changed) return;
-  if (push_.bound()) {
-    idle_timer_.Disarm();
-    WantDelivery();
-  } else {
-    shared_.Touch();
-    ArmIdleTimer();
-  }
+  push_.bound() ? WantDelivery() : shared_.Touch();
+  inactivity_.Watch(push_.bound());
 }
 
 // Delivery
@@ -500,40 +495,15 @@ void Consumer::OnFlow(const Incoming& message) {
 // Its life
 // -----------------------------------------------------------------------------------------
 
-void Consumer::SetIdleLimit() {
-  int64_t& threshold = config_.inactive_threshold_ns;
-  const int64_t jitter_ns = (100 + context_.random.Below(900)) * kMillisecondNs;
-  if (!is_durable() && (threshold == 0 || threshold == kEphemeralThresholdNs)) {
-    threshold = kEphemeralThresholdNs;
-    idle_limit_ns_ = threshold + jitter_ns;
-  } else {
-    idle_limit_ns_ = threshold == 0 || config_.is_push() ? threshold : After(threshold, jitter_ns);
-  }
-}
-
-void Consumer::ArmIdleTimer() {
-  if (idle_limit_ns_ == 0 || (config_.is_push() && push_.bound())) return idle_timer_.Disarm();
-  context_.ArmAt(idle_timer_, After(shared_.last_active_ns(), idle_limit_ns_));
-}
-
-// It is decided after the input of the turn, which may be a request for this consumer.
-void Consumer::OnIdleTimer() { context_.idle_consumers.Add(idle_); }
-
 // Source: reference deleteNotActive.
 bool Consumer::CheckInactive() {
   CheckInterest();
-  if (idle_limit_ns_ == 0 || push_.bound()) return false;
-  if (!config_.is_push()) CheckRequests(false);
-  const int64_t now = context_.now();
-  int64_t active = pull_.waiting() > 0 ? now : shared_.last_active_ns();
+  if (!inactivity_.has_limit() || push_.bound()) return false;
+  if (config_.is_push()) return inactivity_.HasPassed(shared_.last_active_ns());
+  CheckRequests(false);
   // Whoever has pulled messages may be at work on them.
-  if (!config_.is_push() && After(active, idle_limit_ns_) <= now) {
-    active = std::max(active, acks_.LastDue());
-  }
-  const int64_t until = After(active, idle_limit_ns_);
-  // Pending messages may be acknowledged or removed long before they are due.
-  if (until > now) context_.ArmAt(idle_timer_, std::min(until, After(now, idle_limit_ns_)));
-  return until <= now;
+  return inactivity_.HasPassed(pull_.waiting() > 0 ? context_.now() : shared_.last_active_ns()) &&
+         inactivity_.HasPassed(acks_.LastDue());
 }
 
 void Consumer::Finish(std::string_view status, bool with_rest) {

@@ -15,6 +15,7 @@
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/consumer_context.h"
 #include "jetstream/consumer/consumer_cursor.h"
+#include "jetstream/consumer/consumer_inactivity.h"
 #include "jetstream/consumer/consumer_pause.h"
 #include "jetstream/consumer/delivery_pace.h"
 #include "jetstream/consumer/pull_delivery.h"
@@ -160,8 +161,7 @@ class Consumer {
   void CheckIsNotStalled() const;
   /// Whether its inactive threshold has passed. If not, it sets its timer again.
   bool CheckInactive();
-  /// It could not be deleted.
-  void RetryInactive() { context_.ArmAt(idle_timer_, context_.now() + kSecondNs); }
+  ConsumerInactivity& inactivity() { return inactivity_; }
 
  private:
   friend class StreamMemory;
@@ -193,10 +193,6 @@ class Consumer {
   void OnFlow(const Incoming& message);
   void OnReset(const Incoming& message);
 
-  void SetIdleLimit();
-  void ArmIdleTimer();
-  void OnIdleTimer();
-
   Stream& stream_;
   Context& context_;
   const std::string name_;
@@ -211,19 +207,17 @@ class Consumer {
   PullDelivery pull_{shared_, cursor_, acks_.state()};
   PushDelivery push_{shared_, acks_.state()};
   ConsumerPause pause_{shared_, checkpoint_, config_.pause_until};
+  ConsumerInactivity inactivity_{*this, shared_};
   std::unique_ptr<QueueFeatures> queue_;
 
   DeliveryPace pace_;
   std::string last_reply_;  // of the last pull request that got a message
-  WorkList<Consumer>::Entry idle_{*this};
   WorkList<Consumer>::Entry unchecked_{*this};
   WorkList<Consumer>::Entry purged_{*this};
   WorkList<Consumer>::Entry changed_pulls_{*this};
   uint64_t purges_ = 0;  // of the stream, that it has followed
 
-  int64_t idle_limit_ns_ = 0;  // 0: it stays
   Timer follower_timer_ = Timer::Bind<&Consumer::WantInterestCheck>(this);
-  Timer idle_timer_ = Timer::Bind<&Consumer::OnIdleTimer>(this);
   // Ends the wait of a message for its time, or for the disk.
   Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 

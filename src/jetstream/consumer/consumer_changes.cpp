@@ -119,7 +119,7 @@ void Consumer::Update(ConsumerConfig config) {
   checkpoint_.ChangeAll();
   acks_.OnUpdate();
   if (pause_.is_active()) pause_.Tell();
-  SetIdleLimit();
+  inactivity_.SetThreshold(config_.inactive_threshold_ns);
   if (new_rate) SetRate();
   pull_.OnUpdate();
   if (new_filters) {
@@ -135,7 +135,7 @@ void Consumer::Update(ConsumerConfig config) {
     shared_.Touch();
   }
   CheckInterest();
-  ArmIdleTimer();
+  inactivity_.Watch(config_.is_push() && push_.bound());
   if (!acks_.state().pending().empty()) acks_.AwaitAcks(context_.now() + 100 * kMillisecondNs);
   WantDelivery();
 }

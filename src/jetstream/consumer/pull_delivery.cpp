@@ -26,7 +26,7 @@ PullDelivery::PullDelivery(ConsumerContext& consumer, const ConsumerCursor& curs
 
 void PullDelivery::OnUpdate() {
   if (config_.priority_policy != PriorityPolicy::kPinnedClient) pin_.Forget();
-  requests_.SetByPriority(config_.priority_policy == PriorityPolicy::kPrioritized);
+  RestoreOrder();
 }
 
 void PullDelivery::OnNext(const Incoming& message) {
@@ -140,7 +140,6 @@ void PullDelivery::ExpectInterest(const PullRequest& request) {
   interest_until_ = context_.timers.now() + kTimeoutMs;
 }
 
-// Requests that await their interest were passed over.
 void PullDelivery::RestoreOrder() {
   requests_.SetByPriority(config_.priority_policy == PriorityPolicy::kPrioritized);
 }
@@ -169,7 +168,7 @@ bool PullDelivery::ServesPin(PullRequest& request, bool& cycles, bool& assigned)
 
 // Source: reference nextWaiting.
 const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
-  if (interest_fence_ != 0) RestoreOrder();
+  if (interest_fence_ != 0) RestoreOrder();  // those without interest were passed over
   size_t cycled = 0;
   while (!requests_.empty() && cycled < requests_.size()) {
     PullRequest& request = requests_.front();
