@@ -57,10 +57,8 @@ TEST_F(Payloads, TheLogThatAStartReadsFollowsTheMemoryLimit) {
   constexpr uint64_t kLimitBytes = uint64_t{64} << 20;
   for (Server& server : world_.servers) server.memory.SetLimit(kLimitBytes);
   Create();
-  for (int burst = 0; burst < 20; ++burst) {
-    Burst(16);
-    // Nothing holds the publishers back during a checkpoint, so the log is longer until it ends.
-    world_.Pass(300);
+  const auto longest_log = [&] {
+    uint64_t longest = 0;
     for (const Server& server : world_.servers) {
       uint64_t bytes = 0;
       std::string text;
@@ -68,9 +66,20 @@ TEST_F(Payloads, TheLogThatAStartReadsFollowsTheMemoryLimit) {
         if (path.starts_with("raft/") && server.disk->ReadIfPresent(path, SIZE_MAX, text))
           bytes += text.size();
       }
-      // A sixteenth, and the segment that is being filled.
-      ASSERT_LT(bytes, kLimitBytes / 7) << server.name << " after burst " << burst;
+      longest = std::max(longest, bytes);
     }
+    return longest;
+  };
+  // Under a steady load the log also has what arrives during a checkpoint.
+  for (int burst = 0; burst < 64; ++burst) {
+    Burst(16);
+    ASSERT_LT(longest_log(), kLimitBytes / 3) << "after burst " << burst;
+  }
+  for (int burst = 0; burst < 10; ++burst) {
+    Burst(16);
+    world_.Pass(300);
+    // A sixteenth, and the segment that is being filled.
+    ASSERT_LT(longest_log(), kLimitBytes / 7) << "after burst " << burst;
   }
   EXPECT_TRUE(BecomeEqual());
 }
