@@ -14,6 +14,7 @@ namespace {
 struct LogExcuse {
   const char* text;
   std::optional<Cause> cause;  // none: the run provokes it without a fault
+  bool is_of_any_server = false;
 };
 
 constexpr const char* kTornCommitText = "were being written in a crash";
@@ -48,6 +49,7 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {kTornCommitText, Cause::kFullDisk},
     {kTornCommitText, Cause::kDiskErrors},
     {"no space left on device", Cause::kFullDisk},
+    {"the session cannot be stored", Cause::kFullDisk, /*is_of_any_server=*/true},
     {"input/output error", Cause::kDiskErrors},
     {"has a damaged file, with message", Cause::kDiskErrors},
     {"has damaged messages, and waits for", Cause::kDiskErrors},
@@ -155,7 +157,8 @@ void NoteCause(Cause cause, const Host& host, Time until) { cause_ends[{cause, &
 bool IsLogLineExcused(const Host& host, const std::string& line) {
   if (absl::StrContains(line, kTornCommitText)) NoteCause(Cause::kTornCommit, host, Now());
   return std::ranges::any_of(kLogExcuses, [&](const LogExcuse& one) {
-    return absl::StrContains(line, one.text) && (!one.cause || IsPresent(*one.cause, &host));
+    return absl::StrContains(line, one.text) &&
+           (!one.cause || IsPresent(*one.cause, one.is_of_any_server ? nullptr : &host));
   });
 }
 
