@@ -77,7 +77,8 @@ void Node::DrainLogSoon() {
 // If it fails, MergeLogs() does the work from the files.
 void Node::CompactLog() {
   CHECK(!is_writing());
-  if (log_ != nullptr && (relay_.shards() > 1 || log_->needs_compaction())) (void)log_->Compact();
+  if (log_ == nullptr) return;
+  (void)(relay_.shards() > 1 || log_->needs_compaction() ? log_->Compact() : log_->Seal());
 }
 
 Group* Node::FindGroup(GroupId id) {

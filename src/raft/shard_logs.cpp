@@ -111,6 +111,19 @@ std::optional<bool> HasShardLogs(store::Disk& disk) {
   return shards ? std::optional(!shards->empty()) : std::nullopt;
 }
 
+bool IsLogMissing(store::Disk& disk) {
+  const std::string state = SharedLog::DirectoryOf(0) + "/state";
+  return disk.IsMissing(state + ".a") && disk.IsMissing(state + ".b");
+}
+
+bool MarkLogLost(store::Disk& disk, uint64_t seed) {
+  const Tuning tuning;
+  SharedLog log(disk, tuning, seed);
+  if (!log.Load()) return false;
+  log.AssumeUnknownMembers();
+  return log.Seal();
+}
+
 std::optional<GroupShards> DistributeLogs(store::Disk& disk, unsigned shards, ShardOfGroup shard_of,
                                           uint64_t seed) {
   Distribution distribution(disk, shards);

@@ -19,6 +19,12 @@ using GroupShards = std::map<GroupId, unsigned>;
 /// Whether any shard but the first has a log. Nothing: the disk says why.
 std::optional<bool> HasShardLogs(store::Disk& disk);
 
+/// Whether the first shard has no log at all.
+bool IsLogMissing(store::Disk& disk);
+/// For a store that is known to have had one: no member with a state may then take part as if it
+/// had never voted. False: the disk says why.
+bool MarkLogLost(store::Disk& disk, uint64_t seed);
+
 /// Moves each member into the log of its shard, and removes the logs of shards beyond `shards`. It
 /// may be interrupted and repeated, also with other arguments, but no node may load before it has
 /// succeeded. Returns where the unknown groups are. Nothing: the disk says why.

@@ -75,6 +75,7 @@ bool SharedLog::LoadSegments() {
   }
 
   Replay replay;
+  replay.damaged = reach_.segment >= next_segment_;  // the state is from an older copy
   for (uint64_t number = state->first_segment; number < next_segment_ && !replay.damaged;
        ++number) {
     replay.damaged = !leftovers_.contains(number);
@@ -184,6 +185,7 @@ void SharedLog::GiveUpSegments() {
   }
   segments_.clear();
   if (!leftovers_.empty()) next_segment_ = std::max(next_segment_, *leftovers_.rbegin() + 1);
+  next_segment_ = std::max(next_segment_, reach_.segment + 1);
   state_changed_ = true;
 }
 

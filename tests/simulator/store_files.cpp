@@ -60,11 +60,13 @@ void DamageFile(Host& host, const FileSystem::Place& file, Chance& chance) {
   CutFile(host, file, chance.OneIn(2) ? 0 : chance.Bits() % file.inode->size);
 }
 
-void EmptyStore(Host& host) {
-  Trace("FAULT", host.name + " has an empty store");
-  host.disk.SetNames({{host.disk.Find(nullptr, "/store"), nullptr}});
+void RemoveFolder(Host& host, const std::string& path) {
+  Trace("FAULT", host.name + " loses " + path);
+  host.disk.SetNames({{host.disk.Find(nullptr, path), nullptr}});
   SyncNames(host);
 }
+
+void EmptyStore(Host& host) { RemoveFolder(host, "/store"); }
 
 StoreSnapshot::StoreSnapshot(Host& host) : host_(host) {
   for (const FileSystem::Place& place : ListTree(host, "/store"))

@@ -21,6 +21,7 @@ void FlipBit(Host& host, const FileSystem::Place& file, Chance& chance);
 void CutFile(Host& host, const FileSystem::Place& file, uint64_t size);
 /// Removes it, empties it, cuts it short or flips a bit.
 void DamageFile(Host& host, const FileSystem::Place& file, Chance& chance);
+void RemoveFolder(Host& host, const std::string& path);
 void EmptyStore(Host& host);
 
 /// As that of a volume, which keeps the numbers of the inodes.

@@ -13,14 +13,26 @@
 namespace martlet::jetstream {
 namespace {
 
-// The checkpoint is current after a clean stop, which is when all members have to move.
-void AddAssignments(EngineContext& engine, raft::GroupShards& shards) {
+// Empty if there is none, or it is damaged. Nothing: the disk says why.
+std::optional<note::MetaCopy> LoadMeta(store::Disk& disk) {
   std::string text;
   note::MetaCopy saved;
-  if (!store::Checkpoint(*engine.disk, kMetaCheckpoint).Load(text) ||
-      !ReadFields(text, {.strict = false}, saved).empty()) {
-    return;
-  }
+  store::Checkpoint checkpoint(disk, kMetaCheckpoint);
+  if (checkpoint.Load(text) && ReadFields(text, {.strict = false}, saved).empty()) return saved;
+  return checkpoint.refused() ? std::nullopt : std::optional(note::MetaCopy());
+}
+
+// Each entry after the founding one was in the log before a checkpoint had it.
+bool NoticeMissingLog(EngineContext& engine) {
+  if (!raft::IsLogMissing(*engine.disk)) return true;
+  const std::optional<note::MetaCopy> saved = LoadMeta(*engine.disk);
+  return saved &&
+         (saved->member.index <= 1 || raft::MarkLogLost(*engine.disk, engine.random.Next()));
+}
+
+// The checkpoint is current after a clean stop, which is when all members have to move.
+void AddAssignments(EngineContext& engine, raft::GroupShards& shards) {
+  const note::MetaCopy saved = LoadMeta(*engine.disk).value_or(note::MetaCopy());
   for (const Assignment& stream : saved.state.streams) {
     shards.emplace(stream.group, engine.directory.ShardOf(stream.key.account, stream.key.name));
   }
@@ -47,6 +59,7 @@ bool LogPlacement::Distribute(EngineContext& engine) {
   const Directory& directory = engine.directory;
   knows_all_streams_ = true;
   unknown_.clear();
+  if (!NoticeMissingLog(engine)) return false;
   const std::optional<bool> has_shard_logs = raft::HasShardLogs(disk);
   if (!has_shard_logs) return false;
   if (!*has_shard_logs && directory.shards() == 1) return true;

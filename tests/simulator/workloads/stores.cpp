@@ -197,9 +197,14 @@ class StoreAccidents {
     for (Node* const one : current) one->Stop(SIGKILL);
     node.Stop(SIGKILL);
     NoteCause(Cause::kDamagedLog, node.host, kNever);
-    for (const auto& file : FindFiles(node.host, "/store/martlet/raft",
-                                      [](std::string_view name) { return name.ends_with(".log"); }))
-      CutFile(node.host, file, is_at_rest ? chance_.Bits() % file.inode->size : 0);
+    if (chance_.OneIn(4)) {
+      RemoveFolder(node.host, "/store/martlet/raft");
+    } else {
+      for (const auto& file :
+           FindFiles(node.host, "/store/martlet/raft",
+                     [](std::string_view name) { return name.ends_with(".log"); }))
+        CutFile(node.host, file, is_at_rest ? chance_.Bits() % file.inode->size : 0);
+    }
     for (Node* const one : first) one->Start();
     Sleep(chance_.Between(3 * kSecond, 15 * kSecond));
     for (Node* const one : current) one->Start();

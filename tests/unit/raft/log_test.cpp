@@ -127,6 +127,34 @@ TEST(RaftLog, ALogAtRestCannotBeCutUnnoticed) {
   }
 }
 
+TEST(RaftLog, ACleanStopRecordsTheEnd) {
+  World world(1);
+  world.FoundAndElect({1});
+  CommitSome(world, 5);
+  world[1].disk_ms = 0;
+  world[1].node->CompactLog();
+  world[1].Stop();
+  world[1].disk.files.Truncate("raft/1.log", 3 * store::kPageBytes);
+  ASSERT_TRUE(world[1].Start());
+  EXPECT_EQ(world[1].group().failure(), "its log is damaged");
+}
+
+TEST(RaftLog, AStateFromBeforeTheLastSegmentIsNoticed) {
+  World world(1, 1, kSmallLog);
+  world.FoundAndElect({1});
+  const std::string old_state = Contents(world[1], "raft/state.a");
+  CommitSome(world, 20);
+  world[1].Stop();
+  for (const char* path : {"raft/state.a", "raft/state.b"})
+    ASSERT_TRUE(world[1].disk.files.Open(path, store::Disk::Mode::kNew)->Write(0, old_state));
+  world.may_fail.insert(MemberOf(1, 1));
+  ASSERT_TRUE(world[1].Start());
+  EXPECT_EQ(world[1].group().failure(), "its log is damaged");
+  world.FoundAndElect({1}, 2);
+  world[1].Forget(kGroup);
+  ExpectAllAfterRestart(world);
+}
+
 TEST(RaftLog, ADamagedRecordOfItsReachCostsNothing) {
   World world(1);
   world.FoundAndElect({1});

@@ -354,6 +354,26 @@ TEST_F(Scenario, AFounderThatLosesItsLogDoesNotFoundAgain) {
   EXPECT_EQ(Messages(), 1);
 }
 
+TEST_F(Scenario, AServerWhoseLogIsDeletedDoesNotElectALaggingReplica) {
+  Create();
+  Server& damaged = Leader();
+  Server& lagging = Follower();
+  lagging.Kill(true);
+  ASSERT_EQ(Publish("acknowledged"), 1);
+  for (Server& server : world_.servers) {
+    if (server.is_up()) server.Kill(true);
+  }
+  for (const std::string& path : damaged.disk->Files()) {
+    if (path.starts_with("raft/")) damaged.disk->Remove(path);
+  }
+  damaged.Start();
+  lagging.Start();
+  world_.Pass(15'000);
+  EXPECT_EQ(world_.LeaderOf("S"), nullptr);
+  ASSERT_TRUE(world_.StartAll() && BecomeEqual());
+  EXPECT_EQ(Messages(), 1);
+}
+
 TEST_F(Scenario, AFounderWhoseLogIsEmptiedDoesNotLeadAlone) {
   Create(R"("num_replicas":1)");
   world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3)"));
