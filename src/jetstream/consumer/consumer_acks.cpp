@@ -85,6 +85,7 @@ void ConsumerAcks::Restore(const ConsumerRecord& record) {
   };
   state_.Restore(pair(record.delivered), pair(record.floor), std::move(pending),
                  std::move(redelivered));
+  if (record.queue) state_.AllowAnyOrder(nullptr);  // its keys follow
   ForgetRemoved();
   ListDeadlines();
 }
