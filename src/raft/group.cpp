@@ -219,7 +219,8 @@ std::optional<PayloadFile> Group::TakePayloadFile() {
 
 std::vector<EntryPtr> Group::Unapplied() const {
   std::vector<EntryPtr> entries;
-  if (failed() || !log_->entries.Has(applied_.index, applied_.term)) return entries;
+  if ((failed() && !is_contradicted()) || !log_->entries.Has(applied_.index, applied_.term))
+    return entries;
   for (uint64_t index = applied_.index + 1; index <= log_->entries.last(); ++index) {
     const EntryPtr& entry = log_->entries.At(index);
     if (entry->kind == Entry::Kind::kData && !entry->data.empty()) entries.push_back(entry);

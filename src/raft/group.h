@@ -64,6 +64,8 @@ class Group {
   /// Why this member takes no part any more; empty: it does. Its files are intact, but its id must
   /// not be used again.
   const std::string& failure() const;
+  /// It has failed because its leader lacks entries that it knows as committed.
+  bool is_contradicted() const { return inbox_.is_contradicted(); }
 
   /// Returns the index of the entry, whose term is term(). 0: refused, because it does not lead or
   /// is handing over.

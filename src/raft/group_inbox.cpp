@@ -90,6 +90,12 @@ bool GroupInbox::Admits(const Message& message) {
       if (group_.Follows(Rule::kRetireLostMember))
         group_.Fail("it has lost entries that it had confirmed");
       return false;
+    case MessageKind::kAppend:
+    case MessageKind::kSnapshot:
+      if (plain.term < group_.term() || !ContradictsCommitted(message)) return true;
+      is_contradicted_ = true;
+      group_.Fail("the leader lacks entries that were committed");
+      return false;
     case MessageKind::kAppendAnswer:
       return plain.term != group_.term() || plain.index <= group_.last_index();
     case MessageKind::kVoteAnswer:
@@ -99,6 +105,20 @@ bool GroupInbox::Admits(const Message& message) {
     default:
       return true;
   }
+}
+
+// That takes a voter which has lost entries without noticing. raft-rs compares no committed entry,
+// so the two logs would go on with different content.
+bool GroupInbox::ContradictsCommitted(const Message& append) const {
+  const PlainMessage& plain = append.plain;
+  if (plain.index > group_.committed()) return false;
+  // Logs that agree in one entry agree in all before it.
+  const uint64_t count =
+      std::min<uint64_t>(append.entries.size(), group_.committed() - plain.index);
+  const uint64_t index = plain.index + count;
+  const uint64_t term = count == 0 ? plain.log_term : append.entries[count - 1]->term;
+  const EntryRange& own = group_.log_->entries;
+  return index < own.base() ? term > own.TermAt(own.base()) : !own.Has(index, term);
 }
 
 void GroupInbox::Step(const PlainMessage& plain, const std::vector<EntryPtr>& entries) {

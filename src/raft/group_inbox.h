@@ -26,6 +26,7 @@ class GroupInbox {
   void Step(const PlainMessage& plain, const std::vector<EntryPtr>& entries = {});
 
   bool needs_copy() const { return copy_index_ != 0; }
+  bool is_contradicted() const { return is_contradicted_; }
   void ForgetCopy() { copy_index_ = 0; }
   /// Of the present leader; kNever: it has not told one.
   uint64_t first_commit() const { return first_commit_; }
@@ -33,12 +34,14 @@ class GroupInbox {
 
  private:
   bool Admits(const Message& message);
+  bool ContradictsCommitted(const Message& append) const;
   void ReceiveAppend(const Message& message);
 
   Group& group_;
   uint64_t first_commit_ = kNever;
   uint64_t copy_index_ = 0;  // where the leader's log begins; 0: no copy is needed
   uint64_t copy_term_ = 0;   // of that leader
+  bool is_contradicted_ = false;
 };
 
 }  // namespace martlet::raft

@@ -124,6 +124,7 @@ class ReplicaSync {
     }
     // A rescued meta group may have forgotten what its predecessor decided last.
     if (is_rescued && assignment_ == nullptr) {
+      if (!replica.group().failure().empty()) ReportLostLog(replica);
       if (replica.leads()) Register(replica.store().config(), replica.store().created_ns());
       return Synced::kLater;
     }
@@ -148,12 +149,12 @@ class ReplicaSync {
       strand_.engine.awaiting.WakeAll();
       return Synced::kDone;
     }
+    if (replica.group().is_contradicted()) return GiveUpContradicted(replica);
     if (assignment_->group != head.member.group || peer_->member != head.member.id) {
       return Rejoin(replica);
     }
     if (!replica.group().failure().empty()) {
-      cluster_.syncs().ReportOnce(key_, "JetStream stream '" + key_.Label() +
-                                            "' has lost its log: " + replica.group().failure());
+      ReportLostLog(replica);
       cluster_.notes().SendToMetaLeader(note::Lost{key_, peer_->member, true});
       return Synced::kLater;
     }
@@ -161,6 +162,29 @@ class ReplicaSync {
     if (was_given_up)
       replica.store().head().revision = std::max(head.revision, assignment_->revision);
     replica.OnAssignment(meta_group);
+    return Synced::kDone;
+  }
+
+  void ReportLostLog(const Replica& replica) {
+    std::string line =
+        "JetStream stream '" + key_.Label() + "' has lost its log: " + replica.group().failure();
+    if (assignment_ == nullptr) {
+      line += ". The cluster no longer knows the stream, whose files stay as they are";
+    } else if (assignment_->peers.size() == 1) {
+      line += ". It has no other replica, so any messages after sequence " +
+              std::to_string(replica.store().head().totals.last_sequence) +
+              " are lost, and their sequences are used again";
+    }
+    cluster_.syncs().ReportOnce(key_, line);
+  }
+
+  // A copy would keep the messages that it has, although the leader has others under their
+  // sequences.
+  Synced GiveUpContradicted(Replica& replica) {
+    if (replica.store().files() != nullptr) return MoveAside(replica);
+    replica.Report(base::LogLevel::kError, "is dropped here: " + replica.group().failure());
+    if (!replica.Remove(/*stream_is_deleted=*/false)) return Failed("remove");
+    strand_.DropMember();
     return Synced::kDone;
   }
 

@@ -164,7 +164,8 @@ void MetaGroup::Work() {
     if (!group_->failure().empty()) {
       cluster_.syncs().ReportOnce(
           {},
-          "JetStream has lost its log of the meta group, and joins it again: " + group_->failure());
+          "JetStream has lost its log of the meta group, and joins it again: " + group_->failure() +
+              ". If that is so on half of the servers, they wait for $JS.API.META.RESCUE");
     }
     // Also where its checkpoint names no other voter: the lost entries may have.
     if (may_save) Become(NewMember(latest_group_));

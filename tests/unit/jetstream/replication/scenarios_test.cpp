@@ -374,6 +374,41 @@ TEST_F(Scenario, AServerWhoseLogIsDeletedDoesNotElectALaggingReplica) {
   EXPECT_EQ(Messages(), 1);
 }
 
+TEST_F(Scenario, AReplicaWithMessagesThatTheLeaderLacksSetsThemAside) {
+  Create();
+  Server& intact = Leader();
+  Server& lagging = Follower();
+  Server& damaged = world_.servers[3 - IndexOf(intact) - IndexOf(lagging)];
+  lagging.Kill(true);
+  const std::string path = "raft/1.log";
+  std::string before;
+  ASSERT_EQ(Publish("common"), 1);
+  ASSERT_TRUE(damaged.disk->ReadIfPresent(path, SIZE_MAX, before));
+  for (uint64_t sequence = 2; sequence <= 20; ++sequence) ASSERT_EQ(Publish("old"), sequence);
+  damaged.Kill(true);
+  intact.Kill(true);
+  damaged.disk->Truncate(path, store::WholePages(before.find_last_not_of('\0') + 1));
+  damaged.Start();
+  lagging.Start();
+  Leader();
+  ASSERT_EQ(Publish("new"), 2) << "nothing records the end of a busy log";
+  intact.Start();
+  ASSERT_TRUE(BecomeEqual());
+  EXPECT_EQ(Messages(), 2);
+  EXPECT_NE(world_.log.find("up to sequence 20 are now in martlet/replaced/"), std::string::npos);
+}
+
+TEST_F(Scenario, AnOnlyReplicaReportsWhatItsLogMayHaveHad) {
+  Create(R"("num_replicas":1)");
+  ASSERT_EQ(Publish("lost"), 1);
+  Server& holder = Leader();
+  holder.Kill(true);
+  holder.disk->Truncate("raft/1.log", 0);
+  ASSERT_TRUE(world_.StartAll());
+  Leader();
+  EXPECT_NE(world_.log.find("any messages after sequence 0 are lost"), std::string::npos);
+}
+
 TEST_F(Scenario, AFounderWhoseLogIsEmptiedDoesNotLeadAlone) {
   Create(R"("num_replicas":1)");
   world_.Ask("$JS.API.STREAM.UPDATE.S", Config(R"("num_replicas":3)"));
