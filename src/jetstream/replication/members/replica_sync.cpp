@@ -122,9 +122,12 @@ class ReplicaSync {
         return MoveAside(replica);
       if (peer_ == nullptr && assignment_->has_lost_quorum()) return Synced::kLater;
     }
+    // Without its log it can never lead, and so never register the stream. It would only block the
+    // name.
+    if (is_rescued && !is_same && !replica.group().failure().empty())
+      return cluster_.shared_meta().view().is_current ? GiveUp(replica) : Synced::kLater;
     // A rescued meta group may have forgotten what its predecessor decided last.
     if (is_rescued && assignment_ == nullptr) {
-      if (!replica.group().failure().empty()) ReportLostLog(replica);
       if (replica.leads()) Register(replica.store().config(), replica.store().created_ns());
       return Synced::kLater;
     }
@@ -149,7 +152,8 @@ class ReplicaSync {
       strand_.engine.awaiting.WakeAll();
       return Synced::kDone;
     }
-    if (replica.group().is_contradicted()) return GiveUpContradicted(replica);
+    // A copy would keep its messages, although the leader has others under their sequences.
+    if (replica.group().is_contradicted()) return GiveUp(replica);
     if (assignment_->group != head.member.group || peer_->member != head.member.id) {
       return Rejoin(replica);
     }
@@ -168,9 +172,7 @@ class ReplicaSync {
   void ReportLostLog(const Replica& replica) {
     std::string line =
         "JetStream stream '" + key_.Label() + "' has lost its log: " + replica.group().failure();
-    if (assignment_ == nullptr) {
-      line += ". The cluster no longer knows the stream, whose files stay as they are";
-    } else if (assignment_->peers.size() == 1) {
+    if (assignment_->peers.size() == 1) {
       line += ". It has no other replica, so any messages after sequence " +
               std::to_string(replica.store().head().totals.last_sequence) +
               " are lost, and their sequences are used again";
@@ -178,9 +180,7 @@ class ReplicaSync {
     cluster_.syncs().ReportOnce(key_, line);
   }
 
-  // A copy would keep the messages that it has, although the leader has others under their
-  // sequences.
-  Synced GiveUpContradicted(Replica& replica) {
+  Synced GiveUp(Replica& replica) {
     if (replica.store().files() != nullptr) return MoveAside(replica);
     replica.Report(base::LogLevel::kError, "is dropped here: " + replica.group().failure());
     if (!replica.Remove(/*stream_is_deleted=*/false)) return Failed("remove");

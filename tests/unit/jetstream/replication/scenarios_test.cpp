@@ -398,6 +398,29 @@ TEST_F(Scenario, AReplicaWithMessagesThatTheLeaderLacksSetsThemAside) {
   EXPECT_NE(world_.log.find("up to sequence 20 are now in martlet/replaced/"), std::string::npos);
 }
 
+TEST_F(Scenario, AStreamThatOnlyLostLogsKnewIsSetAsideAndCanBeCreatedAgain) {
+  Create();
+  ASSERT_EQ(Publish("old"), 1);
+  world_.Pass(12'000);
+  for (Server& server : world_.servers) server.Kill(true);
+  for (Server& server : world_.servers) {
+    for (const std::string& path : server.disk->Files()) {
+      if (path.starts_with("raft/")) server.disk->Remove(path);
+    }
+    server.Start();
+  }
+  world_.Pass(15'000);
+  world_.Request(
+      0, "$JS.API.META.RESCUE", {}, {}, 5000, [](const auto& /*reply*/) {},
+      ClusterWorld::kSystemAccount);
+  world_.Pass(6000);
+  EXPECT_NE(world_.log.find("up to sequence 1 are now in martlet/replaced/"), std::string::npos);
+  ASSERT_TRUE(
+      world_.Ask("$JS.API.STREAM.CREATE.S", Config(R"("num_replicas":3)")).Has("did_create"));
+  EXPECT_EQ(Publish("new"), 1);
+  EXPECT_TRUE(BecomeEqual());
+}
+
 TEST_F(Scenario, AnOnlyReplicaReportsWhatItsLogMayHaveHad) {
   Create(R"("num_replicas":1)");
   ASSERT_EQ(Publish("lost"), 1);
