@@ -34,6 +34,7 @@ void Handshake::BeginInbound(LinkId id) {
   Link& link = core_.links[id];
   link.id = id;
   link.phase = Link::Phase::kAwaitsConnect;
+  link.arrival = ++arrivals_;
   core_.Say(LogLevel::kInfo, id, "Processing inbound gateway connection");
   own_info_.Tell(link);
   core_.deadlines.Set(id, core_.now_ms + WholeMs(core_.options().auth_timeout));
@@ -176,7 +177,31 @@ void Handshake::OnInfo(Link& link, const proto::RouteInfo& info) {
   link.peer_name = info.server_name.substr(0, kNameBytesMax);
   if (!IsRightCluster(link, info) || !IsRightServer(link, info)) return;
   link.is_martlet = !info.martlet_version.empty();
-  link.is_outbound ? RegisterOutbound(link, info) : RegisterInbound(link, info);
+  link.peer_id = info.server_id;
+  if (link.is_outbound) return RegisterOutbound(link, info);
+  if (IsOnlyLinkOfPeer(link, info)) RegisterInbound(link, info);
+}
+
+// The peer has given up its earlier link, but that can still bring messages, which would come
+// behind newer ones. So nothing is read from the later link until the earlier has ended.
+bool Handshake::IsOnlyLinkOfPeer(Link& link, const proto::RouteInfo& info) {
+  bool is_only = true;
+  for (auto& [id, other] : core_.links) {
+    if (id == link.id || other.is_outbound || other.peer_id != link.peer_id ||
+        other.cluster != link.cluster)
+      continue;
+    is_only = false;
+    core_.Close(other.arrival < link.arrival ? other : link, CloseReason::kStaleConnection);
+  }
+  if (!is_only) link.held_info = std::make_shared<proto::RouteInfo>(info);
+  return is_only;
+}
+
+void Handshake::OnInboundEnded(const std::string& peer_id) {
+  for (auto& [id, link] : core_.links) {
+    if (link.held_info != nullptr && !link.closing() && link.peer_id == peer_id)
+      OnInfo(link, *std::exchange(link.held_info, nullptr));
+  }
 }
 
 bool Handshake::IsRightCluster(Link& link, const proto::RouteInfo& info) {

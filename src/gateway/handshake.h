@@ -26,6 +26,8 @@ class Handshake {
   void OnChecked(const cluster::PasswordChecked& event);
   void OnInfo(Link& link, const proto::RouteInfo& info);
   void OnDeadline(Link& link);
+  /// An inbound link of that server has ended, and is no longer in the core.
+  void OnInboundEnded(const std::string& peer_id);
 
   /// After a reload: closes the inbound links that would not be let in now.
   void CheckAgain(const GatewayOptions& before);
@@ -40,6 +42,7 @@ class Handshake {
   bool IsWelcome(Link& link);
   bool IsRightCluster(Link& link, const proto::RouteInfo& info);
   bool IsRightServer(Link& link, const proto::RouteInfo& info);
+  bool IsOnlyLinkOfPeer(Link& link, const proto::RouteInfo& info);
   void RegisterInbound(Link& link, const proto::RouteInfo& info);
   void RegisterOutbound(Link& link, const proto::RouteInfo& info);
   void Register(Link& link, const proto::RouteInfo& info);
@@ -50,6 +53,7 @@ class Handshake {
   StreamSharing& streams_;
   Gossip& gossip_;
   Login login_;
+  uint64_t arrivals_ = 0;
 };
 
 }  // namespace martlet::gateway

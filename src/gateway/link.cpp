@@ -62,6 +62,7 @@ void Link::Export(handover::Writer& out) const {
   for (const bool flag : {has_separate_streams, streams.shares_streams, streams.keeps_domain,
                           streams.keeps_short_acks})
     out.Flag(flag);
+  out.Text(peer_id);
 }
 
 void Link::Import(handover::Reader& in) {
@@ -82,6 +83,7 @@ void Link::Import(handover::Reader& in) {
   for (bool* const flag : {&has_separate_streams, &streams.shares_streams, &streams.keeps_domain,
                            &streams.keeps_short_acks})
     *flag = fields.Flag();
+  if (fields.more()) peer_id = fields.Text();
 }
 
 }  // namespace martlet::gateway

@@ -7,6 +7,7 @@
 
 #include "gateway/events.h"
 #include "handover/fields.h"
+#include "proto/route_info.h"
 #include "proto/tls_facts.h"
 
 namespace martlet::gateway {
@@ -19,6 +20,7 @@ struct Link {
   bool is_outbound = false;
   Phase phase = Phase::kAwaitsInfo;
   std::string cluster;  // inbound: from its CONNECT on
+  std::string peer_id;  // from its INFO on
   std::string peer_name;
   bool is_martlet = false;
   bool has_separate_streams = false;  // the peer has a JetStream with the scope `cluster`
@@ -31,6 +33,10 @@ struct Link {
   std::string password;
   std::shared_ptr<const proto::TlsFacts> tls;
   uint64_t check = 0;  // the pending CheckPassword; 0: none
+
+  // Inbound. A server has one link to this cluster, so a later one replaces the earlier.
+  uint64_t arrival = 0;  // in the order of accepting; 0: before an upgrade
+  std::shared_ptr<const proto::RouteInfo> held_info;  // until the earlier one has ended
 
   // Outbound. Nothing confirms a CONNECT, so only time shows that the peer has accepted it.
   bool has_lasted = false;

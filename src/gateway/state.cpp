@@ -136,7 +136,9 @@ void Gateways::State::On(const cluster::LinkClosed& event) {
                                                             : "the connection ended with " + reason;
   }
   if (link.is_outbound) dialer_.OnClosed(link);
+  const std::string inbound_peer = link.is_outbound ? "" : std::move(link.peer_id);
   core_.links.erase(found);
+  if (!inbound_peer.empty()) handshake_.OnInboundEnded(inbound_peer);
 }
 
 // A change of the configuration, and the end -----------------------------------------------------

@@ -35,7 +35,7 @@ TEST(GatewayGossip, NewMembersAreAnnouncedExceptToNatsServersThatWereDialled) {
   const LinkId outbound = script.Outbound(InfoOf("B"));
   const LinkId late = script.LogIn({.gateway = "B"});
   script.Meet({{kSecond, {91, "a3", "nats://x"}}});
-  script.Give(cluster::InfoCame{late, InfoOf("B")});
+  script.Give(cluster::InfoCame{late, SecondServerOf("B")});
   for (const LinkId link : {inbound, late}) {
     EXPECT_EQ(Script::Read(script.LastHeard(link)).gateway_urls,
               (Texts{"10.0.0.1:7222", "10.0.0.2:7222"}));

@@ -38,6 +38,30 @@ TEST(GatewayHandshake, TheAcceptorRegistersAndDialsBack) {
             std::string::npos);
 }
 
+TEST(GatewayHandshake, ALaterLinkOfAServerIsReadOnlyWhenItsEarlierOneHasEnded) {
+  for (const bool upgrades : {false, true}) {
+    Script script(Plain());
+    const LinkId earlier = script.Inbound(InfoOf("B"));
+    if (upgrades) script.Upgrade();
+    const LinkId later = script.Inbound(InfoOf("B"));
+    EXPECT_EQ(script.peers[earlier].closed, CloseReason::kStaleConnection);
+    EXPECT_FALSE(script.peers[later].known);
+    script.End(earlier);
+    EXPECT_TRUE(script.peers[later].known && !script.peers[later].closed);
+    EXPECT_EQ(script.View().inbound, std::vector<LinkId>{later});
+  }
+}
+
+TEST(GatewayHandshake, AnEarlierLinkWhoseInfoIsLateDoesNotReplaceTheLaterOne) {
+  Script script(Plain());
+  const LinkId earlier = script.LogIn({.gateway = "B"});
+  const LinkId later = script.Inbound(InfoOf("B"));
+  script.Give(cluster::InfoCame{earlier, InfoOf("B")});
+  EXPECT_TRUE(script.peers[earlier].closed && !script.peers[earlier].known);
+  script.End(earlier);
+  EXPECT_EQ(script.View().inbound, std::vector<LinkId>{later});
+}
+
 TEST(GatewayHandshake, TheDiallerRefusesWithOneLine) {
   const auto changed = [](auto field, auto value) {
     proto::RouteInfo info = InfoOf("B");
@@ -149,7 +173,7 @@ TEST(GatewayLogin, ADiscoveredClusterGetsThePasswordOfAUrlAndNeverTheHash) {
 TEST(GatewayLogin, AReloadClosesTheLinksThatNoLongerPass) {
   Script script(Plain());
   const LinkId passes = script.Inbound(InfoOf("B"), "new");
-  const LinkId fails = script.Inbound(InfoOf("B"), "old");
+  const LinkId fails = script.Inbound(SecondServerOf("B"), "old");
   script.Upgrade();
   script.Reload(WithLogin("new"));
   EXPECT_FALSE(script.peers[passes].closed);

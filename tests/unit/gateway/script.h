@@ -40,6 +40,13 @@ inline proto::RouteInfo InfoOf(const std::string& name, Texts urls = {"10.0.1.1:
   return info;
 }
 
+inline proto::RouteInfo SecondServerOf(const std::string& name) {
+  proto::RouteInfo info = InfoOf(name);
+  info.server_id += "2";
+  info.server_name = name + "2";
+  return info;
+}
+
 inline proto::RouteInfo MartletOf(const std::string& name, bool has_streams) {
   proto::RouteInfo info = InfoOf(name);
   info.martlet_version = "1";

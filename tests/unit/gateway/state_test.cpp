@@ -54,6 +54,7 @@ TEST(GatewayReload, RejectUnknownDropsWhatIsNotListed) {
   EXPECT_TRUE(script.peers[link].closed);
   EXPECT_EQ(script.Known(), Texts{"B"});
   EXPECT_EQ(script.dials.size(), 1U);
+  script.End(link);
   script.Reload(WithB());
   EXPECT_TRUE(script.peers[script.Inbound(InfoOf("C"))].known);
 }
