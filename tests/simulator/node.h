@@ -35,6 +35,7 @@ class Node {
   /// A power cut has torn a large commit before its acks, which leaves a gap in the sequences.
   bool has_torn_commit = false;
   Time thawed_at = 0;  // the end of its last freeze
+  Time linked_at = 0;  // when its last outbound gateway was registered
   /// It is down, and never returns.
   bool is_gone = false;
   std::string config;

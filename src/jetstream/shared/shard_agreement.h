@@ -21,6 +21,9 @@ class ShardAgreement {
   void SetFirstHolds(bool holds) { first_holds_ = holds; }
   bool first_holds() const { return first_holds_; }
 
+  void NoteHolds(bool holds) { holds ? ++holding_ : --holding_; }
+  bool all_hold() const { return holding_ == shards_; }
+
   void NoteIdle() { ++idle_; }
   bool all_idle() const { return idle_ == shards_; }
   /// Takes NoteIdle() back. False: it is too late, because others may have closed.
@@ -57,6 +60,7 @@ class ShardAgreement {
  private:
   const unsigned shards_;
   std::atomic<bool> first_holds_{false};
+  std::atomic<unsigned> holding_{0};
   std::atomic<unsigned> idle_{0};
   std::atomic<unsigned> gone_{0};
   std::atomic<unsigned> loaded_{0};

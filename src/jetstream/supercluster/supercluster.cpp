@@ -145,12 +145,15 @@ void Supercluster::AdmitRequests() {
     request_bytes_ -= delayed_.begin()->second.bytes();
     RepeatRequest(engine_, std::move(delayed_.extract(delayed_.begin()).mapped()));
   }
+  // A stream shard that still serves would submit a repeated request again, until its hops run out.
+  const bool would_return =
+      engine_.cluster == nullptr && engine_.is_held && !engine_.directory.agreement().all_hold();
   for (const uint64_t now = engine_.timers.now(); !requests_.empty(); requests_.pop_front()) {
     NameRequest& next = requests_.front();
     const bool has_room = leader_ && leader_->requests().size() < PendingRequests::kActiveMax;
     const bool is_late =
         now >= next.since + (leader_ ? kBehindOthersMs : PendingRequests::kTimeoutMs);
-    if (term_ && !has_room && !is_late) return;
+    if ((term_ ? !has_room : would_return) && !is_late) return;
     request_bytes_ -= next.request.bytes();
     if (is_late) {
       FailRequest(engine_, std::move(next.request), NoCluster());

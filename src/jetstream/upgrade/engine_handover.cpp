@@ -128,8 +128,12 @@ void EngineHandover::LeadAgain() {
   if (engine_.cluster != nullptr) engine_.cluster->HandOver(false);
 }
 
+void EngineHandover::Hold() {
+  if (!std::exchange(engine_.is_held, true)) engine_.directory.agreement().NoteHolds(true);
+}
+
 void EngineHandover::Release() {
-  engine_.is_held = false;
+  if (std::exchange(engine_.is_held, false)) engine_.directory.agreement().NoteHolds(false);
   if (engine_.cluster != nullptr) engine_.cluster->status().MarkOutdated();
   waiting_.clear();
   state_ = std::string();
@@ -174,6 +178,7 @@ std::string EngineHandover::TakeState() {
 }
 
 void EngineHandover::Withdraw() {
+  if (engine_.is_held) engine_.directory.agreement().NoteHolds(false);
   engine_.strands->ForEach([&](Strand& strand) {
     if (strand.stream != nullptr) strand.stream->account().catalog().Unlist(strand.name);
   });

@@ -51,7 +51,7 @@ class EngineHandover {
   /// Undoes Engine::HandOver().
   void LeadAgain();
 
-  void Hold() { engine_.is_held = true; }
+  void Hold();
   /// Each stream handles the messages that it has got meanwhile before its timers.
   void Release();
   /// Whether it has answered all that it has taken, and could close without a loss.

@@ -1,6 +1,7 @@
 // Clients that wait for no answer, so that they also reach a leader that is frozen or cut off. They
 // use no ids and never retry. A publish is still stored at most once and in its order, and no get
 // is stale.
+#include <algorithm>
 #include <map>
 
 #include <absl/strings/str_cat.h>
@@ -35,6 +36,21 @@ class EagerWorkload {
   }
 
  private:
+  struct Sent {
+    const Node* node = nullptr;
+    Time connected_at = 0;
+    Time at = 0;
+    bool is_stored = false;
+  };
+
+  // docs/gateways.md: "If a broken link is replaced by one to another server, its last messages can
+  // arrive behind newer ones."
+  bool MayBeOvertaken(const Sent& sent) const {
+    const auto has_several = [](const auto& region) { return region.size() > 1; };
+    return sent.node->linked_at > sent.at &&
+           std::ranges::any_of(world_.deployment.regions, has_several);
+  }
+
   uint64_t latest() const { return acked_.empty() ? 0 : acked_.rbegin()->first; }
 
   void Ask(Chance& chance, Node& node) {
@@ -56,9 +72,8 @@ class EagerWorkload {
     // A leader that is cut off holds back the answers behind a publish anyway.
     const bool reads_when_chased = chance.OneIn(2);
     while (world_.is_running()) {
-      if (const size_t number = connections_.size();
-          !reads_when_chased || world_.chased != &node.host) {
-        connections_.emplace_back(&node, client.connection().opened_at());
+      if (const size_t number = sent_.size(); !reads_when_chased || world_.chased != &node.host) {
+        sent_.push_back({&node, client.connection().opened_at(), Now()});
         client.Publish("EAGER", absl::StrCat(number), absl::StrCat(inbox, ".ack.", number));
       }
       if (keeps_messages_)
@@ -81,8 +96,11 @@ class EagerWorkload {
     for (const Message& message : ReadStream(world_, chance_, "EAGER")) {
       const uint64_t number = ToNumber(message.body);
       const std::string what = absl::StrCat("EAGER ", number, " as ", message.StreamSequence());
-      if (number < std::exchange(next_of[connections_.at(number)], number + 1))
-        Fail("a publish is stored twice or out of order", what);
+      Sent& sent = sent_.at(number);
+      if (std::exchange(sent.is_stored, true)) Fail("a publish is stored twice", what);
+      uint64_t& next = next_of[{sent.node, sent.connected_at}];
+      if (number < next && !MayBeOvertaken(sent)) Fail("a publish is stored out of order", what);
+      next = std::max(next, number + 1);
       if (const auto own = acked_.extract(message.StreamSequence()); own && own.mapped() != number)
         Fail("two messages have one sequence", what);
     }
@@ -92,8 +110,8 @@ class EagerWorkload {
   World& world_;
   Chance& chance_;
   const bool keeps_messages_ = !chance_.OneIn(world_.deployment.home.size() == 1 ? 2 : 6);
-  std::vector<std::pair<const Node*, Time>> connections_;  // by the number of the publish
-  std::map<uint64_t, uint64_t> acked_;                     // those numbers by their sequences
+  std::vector<Sent> sent_;              // by the number of the publish
+  std::map<uint64_t, uint64_t> acked_;  // those numbers by their sequences
 };
 
 }  // namespace
