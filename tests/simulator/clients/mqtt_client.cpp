@@ -114,8 +114,11 @@ void MqttClient::Reconnect() {
     connection_.Open(world_.PickNode(chance_, world_.deployment.PickStores(chance_)), kMqttPort);
     if (!Ask(kConnect, body, kConnack, "")) continue;
     if (last_body_.at(1) == 0) break;
-    if (world_.IsCalmSince(asked_at_)) Fail("a device is refused", Label());
+    // docs/mqtt.md: "Two connections in the same millisecond close each other".
+    if (world_.IsCalmSince(asked_at_) && asked_at_ >= connected_at_ + kMillisecond)
+      Fail("a device is refused", Label());
   }
+  connected_at_ = Now();
   Trace(Label(), "has connected");
   if (has_subscribed_ && last_body_[0] == 0) Fail("a session is lost", Label());
 }

@@ -55,6 +55,7 @@ class MqttClient {
   std::string last_body_;
   uint16_t packets_ = 0;
   Time asked_at_ = 0;
+  Time connected_at_ = 0;
   bool has_subscribed_ = false;
 };
 
