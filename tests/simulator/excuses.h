@@ -14,7 +14,8 @@ inline constexpr Time kRecoveryTime = 20 * kSecond;
 
 enum class Cause : uint8_t {
   kOutage,
-  kTornCommit,  // that a server has reported
+  kPlannedStop,  // in a run without failures
+  kTornCommit,   // that a server has reported
   kPowerCut,
   kFullDisk,
   kDiskErrors,

@@ -1,8 +1,10 @@
 #include "node.h"
 
 #include <csignal>
+#include <vector>
 
 #include <absl/strings/match.h>
+#include <absl/strings/str_split.h>
 
 #include "excuses.h"
 #include "ops/upgrade_request.h"
@@ -39,7 +41,8 @@ void Node::OnLog(const std::string& line) {
   if (absl::StrContains(line, "[FTL]") || absl::StrContains(line, "Failed to reload"))
     Fail("a server fails", host.name + " " + line);
   is_ready_ |= absl::StrContains(line, "Server is ready");
-  if (absl::StrContains(line, "Outbound gateway connection to")) linked_at = Now();
+  if (absl::StrContains(line, "Outbound gateway connection to")) OnGateway(line);
+  if (absl::StrContains(line, "has moved here")) got_stream_at = Now();
   has_dropped_ids |= host.disk.is_full && absl::StrContains(line, "no room for the message ids");
   has_torn_commit |= absl::StrContains(line, "were being written in a crash") &&
                      !IsPresent(Cause::kDamagedBlock, &host);
@@ -50,6 +53,14 @@ void Node::OnLog(const std::string& line) {
   // An upgrade ends with a reload, and refuses another until then.
   if (has_failed || (!upgrade_result_.empty() && absl::StrContains(line, "Reloaded server")))
     Wake(&upgrade_result_);
+}
+
+// The line ends with: to "CLUSTER" (ID) registered
+void Node::OnGateway(const std::string& line) {
+  const std::vector<std::string> words = absl::StrSplit(line, ' ');
+  const std::string& id = words.end()[-2];
+  const std::string before = std::exchange(gateway_peers_[words.end()[-3]], id);
+  if (!before.empty() && before != id) relinked_at = Now();
 }
 
 void Node::Start() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "os/process.h"
@@ -34,8 +35,9 @@ class Node {
   bool has_dropped_ids = false;
   /// A power cut has torn a large commit before its acks, which leaves a gap in the sequences.
   bool has_torn_commit = false;
-  Time thawed_at = 0;  // the end of its last freeze
-  Time linked_at = 0;  // when its last outbound gateway was registered
+  Time thawed_at = 0;      // the end of its last freeze
+  Time relinked_at = 0;    // when an outbound gateway was last replaced by one to another server
+  Time got_stream_at = 0;  // from another cluster
   /// It is down, and never returns.
   bool is_gone = false;
   std::string config;
@@ -46,12 +48,14 @@ class Node {
   class Console;
 
   void OnLog(const std::string& line);
+  void OnGateway(const std::string& line);
 
   Process* process_ = nullptr;
   bool is_ready_ = false;
   bool is_stopping_ = false;
   uint32_t upgrades_ = 0;
   std::string upgrade_result_;
+  std::map<std::string, std::string> gateway_peers_;  // server ids by their clusters
 };
 
 }  // namespace martlet::simulator

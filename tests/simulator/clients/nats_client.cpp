@@ -1,6 +1,7 @@
 #include "clients/nats_client.h"
 
 #include <array>
+#include <cstdlib>
 
 #include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
@@ -18,6 +19,15 @@ bool ChangesMovedStream(const World& world, const std::string& request) {
            request.starts_with("$JS.API.STREAM.MSG.DELETE." + name + " ") ||
            request.starts_with("$JS.API.CONSUMER.PAUSE." + name + ".");
   });
+}
+
+// A known fault of docs/gateways-jetstream.md. Seed 12351024 has shown it.
+bool MetEndOfMove(const World& world, const std::string& consumer, Time sent_at) {
+  return !world.tries_known_faults &&
+         world.moved_streams.contains(consumer.substr(0, consumer.find('.'))) &&
+         std::ranges::any_of(world.deployment.all, [&](const Node* node) {
+           return std::abs(node->got_stream_at - sent_at) < 500 * kMillisecond;
+         });
 }
 
 bool ConfirmsChange(const std::string& request) {
@@ -270,7 +280,9 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
     return world_.deployment.home.size() > 1 && IsPresent(Cause::kWrongClock, nullptr) &&
            !MayHaveMetFailure(what, began);
   };
-  if (!Await(expires + kTimeout, is_over) && !(may_be_late() && Await(2 * kClockJumpMax, is_over)))
+  if (!Await(expires + kTimeout, is_over) &&
+      !(may_be_late() && Await(2 * kClockJumpMax, is_over)) &&
+      !MetEndOfMove(world_, consumer, began))
     OnTimeout(what, began);
   Unsubscribe(id);
   return messages;

@@ -17,6 +17,7 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a checkpoint is written",
     "a copy is installed",
     "a copy has consumers",
+    "a majority waits for a copy",
     "a damaged replica is replaced",
     "a repair asks all replicas",
     "replicas are compared",

@@ -45,11 +45,7 @@ class EagerWorkload {
 
   // docs/gateways.md: "If a broken link is replaced by one to another server, its last messages can
   // arrive behind newer ones."
-  bool MayBeOvertaken(const Sent& sent) const {
-    const auto has_several = [](const auto& region) { return region.size() > 1; };
-    return sent.node->linked_at > sent.at &&
-           std::ranges::any_of(world_.deployment.regions, has_several);
-  }
+  static bool MayBeOvertaken(const Sent& sent) { return sent.node->relinked_at > sent.at; }
 
   uint64_t latest() const { return acked_.empty() ? 0 : acked_.rbegin()->first; }
 
