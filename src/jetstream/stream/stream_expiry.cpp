@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/fiber.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/expiry_rules.h"
 #include "jetstream/stream/stream.h"
@@ -60,10 +61,25 @@ void StreamExpiry::WakeBy(int64_t due_ns) {
 bool StreamExpiry::BeginTurn() {
   turn_ns_ = context_.now();
   // Timers do not notice a clock that jumps ahead.
-  if (is_wanted_ || is_behind_ || next_ns_ < turn_ns_ - 2 * kSoonestNs) RemoveSlice();
+  if (is_wanted_ || is_behind_ || next_ns_ < turn_ns_ - 2 * kSoonestNs) CatchUp();
   // Without memory for their blocks, removals may never catch up, and a purge must get through.
   return !is_behind_ ||
          (config_.allow_message_ttl && context_.engine.memory_level() >= base::MemoryLevel::kShort);
+}
+
+// A slice that has to load blocks removes little. With a sync after each one, clients would wait
+// much longer, and a slow disk might never catch up.
+void StreamExpiry::CatchUp() {
+  constexpr int kSlicesMax = 16;  // loaded blocks stay in memory until the commit
+  const auto removed = [this] { return log_.state().last_sequence - log_.state().messages; };
+  const uint64_t before = removed();
+  RemoveSlice();
+  for (int slices = 1; is_behind_ && slices < kSlicesMax && removed() - before < kSliceSteps / 4 &&
+                       context_.engine.memory_level() < base::MemoryLevel::kShort;
+       ++slices) {
+    base::Fiber::Yield();
+    RemoveSlice();
+  }
 }
 
 // With a failed disk, a removal would turn the answer to a read into an error.

@@ -57,6 +57,8 @@ class StreamExpiry {
   void WakeForTtls();
   void OnTimer() { is_wanted_ = true; }
   void RemoveSlice();
+  /// Removes slices until they are worth a commit.
+  void CatchUp();
   bool CheckExpired(const store::StoredMessage& message);
   /// Up to where the messages after an expired one can go unread; 0: none can.
   uint64_t ExpiredUpTo(uint64_t sequence, int64_t time_ns, int64_t now_ns);

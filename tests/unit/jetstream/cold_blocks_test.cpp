@@ -263,6 +263,20 @@ TEST_F(ColdBlocks, MixedTtlsEndOnTimeThroughRestarts) {
   }
 }
 
+TEST_F(ColdBlocks, TtlsThatEndInManyBlocksShareTheirSyncs) {
+  Configure("CREATE", R"(,"allow_msg_ttl":true)");
+  for (int at = 0; at < 12'000; ++at)
+    world_.Publish("s.0", "x", {}, at % 40 < 3 ? Header("Nats-TTL: 1h") : "");
+  Wait();
+  Restart();
+  const uint64_t loads = log().pager().loads();
+  const int64_t syncs = disk_.syncs();
+  world_.now_ns += 3600 * kSecondNs;
+  EXPECT_PRED2(Says, Api("STREAM.INFO.S"), R"("messages":11100,)");
+  ASSERT_GT(log().pager().loads() - loads, 64U);
+  EXPECT_LT(static_cast<uint64_t>(disk_.syncs() - syncs), (log().pager().loads() - loads) / 4);
+}
+
 TEST_F(ColdBlocks, TtlsEndAroundABlockThatCannotBeRead) {
   Configure("CREATE", R"(,"allow_msg_ttl":true)");
   Fill(600, Header("Nats-TTL: 1h"));
