@@ -127,6 +127,8 @@ struct RequestTarget {
   bool repeats = false;  // performing it twice does no harm
   bool steps_down = false;
   std::string_view consumer = {};  // the token behind the stream's name
+
+  bool only_reads() const { return repeats && !steps_down && !type.ends_with("_create"); }
 };
 RequestTarget TargetOf(const Incoming& message);
 

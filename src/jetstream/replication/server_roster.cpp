@@ -23,6 +23,13 @@ bool ServerRoster::ReachesAll() const {
   });
 }
 
+bool ServerRoster::HasSilentRoute() const {
+  return cluster_.is_started() && std::ranges::any_of(reachable_, [this](const auto& one) {
+           const note::Status* const status = StatusOf(one.first);
+           return !IsOnline(one.first) && (status == nullptr || !status->hands_over);
+         });
+}
+
 std::vector<ServerId> ServerRoster::Online() const {
   std::vector<ServerId> servers = {cluster_.self()};
   for (const auto& [id, since] : reachable_) {

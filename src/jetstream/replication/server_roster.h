@@ -29,6 +29,8 @@ class ServerRoster {
   bool IsReachable(ServerId server) const { return reachable_.contains(server); }
   /// Whether one leads to each other server of the meta state.
   bool ReachesAll() const;
+  /// Whether one that is reachable is not online, and has not announced a pause.
+  bool HasSilentRoute() const;
   /// With this one.
   std::vector<ServerId> Online() const;
   /// Those that a route leads to, also silent ones.

@@ -155,6 +155,11 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   Receipts& receipts = cluster_.receipts();
   const uint64_t key = RequestKey(account, message);
   const bool expects_receipt = !message.reply.empty() && receipts.OnHeard(key, sender);
+  if (!target.only_reads() && stalled_.HasHeldBack(sender.fence, cluster_.engine().timers.now())) {
+    if (!IsAnswered(account, message) && Decide(account, target, false).action == Action::kPerform)
+      Refuse(CopyOf(account, message));
+    return nullptr;
+  }
   Strand* const strand = RouteFirstCopy(account, target, message, sender, expects_receipt);
   if (expects_receipt && target.scope == Scope::kStream && !receipts.ledger().IsWatched(key))
     Watch(account, target, RequestLedger::kAnyLeader, message);

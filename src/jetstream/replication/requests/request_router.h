@@ -11,6 +11,7 @@
 #include "jetstream/replication/requests/recent_changes.h"
 #include "jetstream/replication/requests/request_copies.h"
 #include "jetstream/replication/requests/request_ledger.h"
+#include "jetstream/replication/requests/stalled_routes.h"
 #include "jetstream/shared/meta_requests.h"
 #include "jetstream/shared/notes.h"
 
@@ -164,6 +165,7 @@ class RequestRouter {
   uint64_t away_from_ = UINT64_MAX;  // unless it is current with the meta group again before
   uint64_t was_away_until_ = 0;
   RequestCopies copies_;
+  StalledRoutes stalled_;
 };
 
 note::Request CopyOf(const Account& account, const Incoming& message);

@@ -168,6 +168,10 @@ void RequestRouter::Tick() {
   if (WallMs() >= away_from_) was_away_until_ = now + 2 * MetaRequests::kRememberedMs;
   if (cluster_.shared_meta().view().is_current) away_from_ = WallMs() + MetaRequests::kRememberedMs;
   changes_.Expire(now);
+  Host& host = cluster_.engine().host;
+  stalled_.Forget([&](uint64_t fence) { return host.HasPassed(fence); });
+  if (cluster_.servers().HasSilentRoute())
+    stalled_.OnSilence(now, [&] { return host.FenceRoutes(); });
   cluster_.receipts().Tick();
   const auto is_orphan = [this](const RequestLedger::Watched& one) { return IsOrphan(one); };
   for (note::Request& request : ledger.TakeOrphans(now, cluster_.TickMs() / 2, is_orphan)) {

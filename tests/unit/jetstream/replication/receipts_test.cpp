@@ -198,6 +198,31 @@ TEST(Receipts, ALateCopyOfACreationDoesNotReviveWhatWasDeleted) {
   }
 }
 
+TEST(Receipts, AChangeThatARouteHasHeldBackForLongUndoesNothing) {
+  for (const char* const operation : {"STREAM.PURGE.S", "STREAM.DELETE.S", "STREAM.CREATE.T"}) {
+    for (const uint64_t stall_ms : {3000, 15'000}) {
+      SCOPED_TRACE(operation + (" after " + std::to_string(stall_ms)));
+      ReceiptWorld world(4);
+      const bool is_purge = std::string_view(operation) == "STREAM.PURGE.S";
+      const bool is_creation = std::string_view(operation) == "STREAM.CREATE.T";
+      const size_t leader = world.Leader(!is_purge);
+      const size_t via = (leader + 1) % 3;
+      EXPECT_EQ(world.Ask("S", "x").Number("seq"), 1);
+      world.Cut(via, leader, /*noticed=*/false);
+      const Codes& change = world.Send(via, operation, is_creation ? R"({"name":"T"})" : "");
+      world.Pass(stall_ms);
+      world.Reconnect();
+      world.Pass(3000);
+      const bool is_performed = is_creation
+                                    ? !world.Ask("$JS.API.STREAM.INFO.T").Has("not found")
+                                    : world.Ask("$JS.API.STREAM.INFO.S").Number("messages") == 0;
+      EXPECT_EQ(is_performed, stall_ms == 3000);
+      EXPECT_EQ(change, Codes{is_performed ? 0U : 10008U});
+      EXPECT_TRUE(world.Ask("$JS.API.STREAM.CREATE.U", R"({"name":"U"})").Has("did_create"));
+    }
+  }
+}
+
 TEST(Receipts, ANewLeaderIgnoresACopyThatComesAtAnyMomentOfItsElection) {
   for (uint64_t seed = 0; seed < 96; ++seed) {
     ReceiptWorld world(seed);
