@@ -156,14 +156,23 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   const uint64_t key = RequestKey(account, message);
   const bool expects_receipt = !message.reply.empty() && receipts.OnHeard(key, sender);
   if (!target.only_reads() && stalled_.HasHeldBack(sender.fence, cluster_.engine().timers.now())) {
-    if (!IsAnswered(account, message) && Decide(account, target, false).action == Action::kPerform)
-      Refuse(CopyOf(account, message));
+    RefuseHeldBack(account, target, message);
     return nullptr;
   }
   Strand* const strand = RouteFirstCopy(account, target, message, sender, expects_receipt);
   if (expects_receipt && target.scope == Scope::kStream && !receipts.ledger().IsWatched(key))
     Watch(account, target, RequestLedger::kAnyLeader, message);
   return strand;
+}
+
+void RequestRouter::RefuseHeldBack(const Account& account, const RequestTarget& target,
+                                   const Incoming& message) {
+  const uint64_t now = cluster_.engine().timers.now();
+  // The next leader must not take it for a request that nobody has had.
+  if (IsForMeta(account, target) && cluster_.shared_meta().view().leads)
+    cluster_.engine().directory.meta_requests().Add(RequestKey(account, message), now);
+  Keep({.request = CopyOf(account, message), .until = now + kKeepMs, .is_held_back = true});
+  cluster_.WantRetry();
 }
 
 Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& target,
@@ -401,6 +410,10 @@ bool RequestRouter::Dispatch(Kept& kept) {
   }
   Decision decision = Decide(*account, target, cluster_.engine().timers.now() >= kept.until);
   if (decision.action == Action::kWait) return false;
+  if (kept.is_held_back) {
+    if (decision.action == Action::kLeave) return true;
+    decision.action = Action::kRefuse;
+  }
   const bool finds_no_stream = target.scope == Scope::kStream && IsForMeta(*account, target) &&
                                (account->Find(std::string(target.name)) == nullptr ||
                                 changes_.WasDeleted({account->name(), target.name}));

@@ -98,6 +98,7 @@ class RequestRouter {
     bool may_lack_receipt = false;  // from the leader of its stream
     uint64_t heard_wall_ms = 0;     // in `recent_`
     uint64_t fence = 0;             // see AwaitsOwnCopy()
+    bool is_held_back = false;      // see StalledRoutes
   };
   struct SystemWait {
     uint64_t key = 0;
@@ -115,6 +116,7 @@ class RequestRouter {
   bool IsSettledByReceipt(const Account& account, const RequestTarget& target) const;
   Strand* RouteFirstCopy(Account& account, const RequestTarget& target, const Incoming& message,
                          const Sender& sender, bool expects_receipt);
+  void RefuseHeldBack(const Account& account, const RequestTarget& target, const Incoming& message);
   /// For a request that is left to `leader`.
   void PassOn(const Account& account, const RequestTarget& target, ServerId leader,
               const Incoming& message);
