@@ -74,6 +74,8 @@ void StreamExpiry::CatchUp() {
   const auto removed = [this] { return log_.state().last_sequence - log_.state().messages; };
   const uint64_t before = removed();
   RemoveSlice();
+  // A replica in memory copies what it removes, until the commit.
+  if (config_.storage != Storage::kFile) return;
   for (int slices = 1; is_behind_ && slices < kSlicesMax && removed() - before < kSliceSteps / 4 &&
                        context_.engine.memory_level() < base::MemoryLevel::kShort;
        ++slices) {
