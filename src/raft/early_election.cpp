@@ -16,13 +16,18 @@ void EarlyElection::OnDisconnected(ServerId server) {
   if (group_.leader() == 0 || group_.is_leader() || ServerOf(group_.leader()) != server ||
       !group_.IsVoter() || group_.applied().members.voters.size() < 3)
     return;
+  lost_ = server;
   term_ = group_.term();
   until_ = group_.node_.now_ + kMissedTicks;
+  ForgetLeader();
+  group_.Settle();
+}
+
+void EarlyElection::ForgetLeader() {
   wants_campaign_ = true;
   gives_way_ = false;
   group_.timers_.Wake();
   group_.Run({CoreAction::kFollow});
-  group_.Settle();
 }
 
 bool EarlyElection::OnPreVote(const PlainMessage& request) {
@@ -38,6 +43,9 @@ bool EarlyElection::OnPreVote(const PlainMessage& request) {
 }
 
 void EarlyElection::Continue() {
+  // Its last frames can come after that news, by another connection or shard.
+  if (group_.node_.now_ < until_ && group_.term() == term_ && ServerOf(group_.leader()) == lost_)
+    ForgetLeader();
   if (!wants_campaign_ || !is_active() || !group_.MayCampaign()) return;
   wants_campaign_ = false;
   group_.Run({CoreAction::kCampaign});

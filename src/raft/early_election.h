@@ -30,8 +30,10 @@ class EarlyElection {
 
  private:
   bool is_active() const;
+  void ForgetLeader();
 
   Group& group_;
+  ServerId lost_ = 0;
   uint64_t term_ = 0;
   uint64_t until_ = 0;  // in ticks
   bool wants_campaign_ = false;

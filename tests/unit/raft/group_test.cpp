@@ -92,6 +92,25 @@ TEST(RaftGroup, ElectsInOneTermWhenTheLeadersConnectionsClose) {
   }
 }
 
+TEST(RaftGroup, TheLastFrameOfALostLeaderDelaysNoElection) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    World world(3, seed);
+    Group& leader = world.FoundAndElect({1, 2, 3}, seed);
+    world.Run(100);
+    std::string last;
+    world.filter = [&](ServerId from, ServerId to, std::string_view frame) {
+      if (from == 1 && to == 2 && last.empty()) last = frame;
+      return from != 1;
+    };
+    leader.Propose("one");
+    ASSERT_TRUE(world.RunUntil([&] { return !last.empty(); }));
+    world[1].Stop();
+    for (const ServerId follower : {2, 3}) world[follower].node->OnDisconnected(1);
+    world[2].Receive(last);
+    ASSERT_TRUE(world.RunUntil([&] { return world.Leader(seed) != nullptr; }, 150)) << seed;
+  }
+}
+
 TEST(RaftGroup, ABrokenLinkDeposesNobody) {
   for (const uint64_t broken_ms : {0, 300, 10'000}) {
     World world(3);
