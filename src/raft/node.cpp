@@ -65,6 +65,12 @@ void Node::Close(Group& group, bool forget) {
   AskForFlush();
 }
 
+void Node::Forget(GroupId group, MemberId member) {
+  const auto log = log_->Open(group, member, /*has_state=*/false);
+  if (!log->open) log_->Forget(*log);
+  AskForFlush();
+}
+
 void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
   if (log_ != nullptr) log_->ForgetAllBut(groups);
   AskForFlush();

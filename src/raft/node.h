@@ -94,6 +94,8 @@ class Node {
   /// With `forget` the member is gone for good, and its part of the log may go too. Without, it
   /// can be opened again before the next Load() only at its last applied(), or later.
   void Close(Group& group, bool forget);
+  /// For one that was closed without `forget`. Nothing happens if it is open again.
+  void Forget(GroupId group, MemberId member);
   /// Forgets the members in the log that are not open, except those of these groups.
   void ForgetAllBut(const std::vector<GroupId>& groups);
   /// Asks for the checkpoints that let the present files of the log go: after ten quiet seconds, or

@@ -6,6 +6,7 @@
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica/replica.h"
+#include "jetstream/strands.h"
 
 namespace martlet::jetstream {
 
@@ -95,6 +96,17 @@ void LocalReplicas::Tick() {
   }));
   small_copies_.Tick();
   large_copies_.Tick();
+  constexpr uint64_t kRetryTicks = 10;
+  if (!unsynced_.empty() && cluster_.ticks() % kRetryTicks == 0) SyncRemovals();
+}
+
+void LocalReplicas::SyncRemovals() {
+  engine_.strands->Of({}, kJournalStrand)
+      .Post([this, members = std::exchange(unsynced_, {})](Strand&) {
+        const bool is_synced = StreamFiles::SyncRemovals(*engine_.disk);
+        for (const auto& [group, member] : members)
+          is_synced ? cluster_.node().Forget(group, member) : ForgetAfterSync(group, member);
+      });
 }
 
 void LocalReplicas::Close() {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "jetstream/engine_context.h"
@@ -39,6 +40,9 @@ class LocalReplicas {
 
   void Add(Replica& replica);
   void Remove(Replica& replica);
+  /// A power cut could bring back the files of this member, which must then find its votes and
+  /// entries. So its log stays until their removal is synced.
+  void ForgetAfterSync(GroupId group, MemberId member) { unsynced_.emplace_back(group, member); }
   void OnLeaderChanged(const Replica& replica);
   /// A transfer to or from it has begun or ended.
   void OnTransferChanged(Replica& replica);
@@ -55,12 +59,15 @@ class LocalReplicas {
   void Close();
 
  private:
+  void SyncRemovals();
+
   Cluster& cluster_;
   EngineContext& engine_;
   std::map<StreamKey, Replica*> replicas_;
   std::set<const Replica*> leading_;
   std::map<StreamKey, Replica*> transferring_;
   std::set<GroupId> unfit_;
+  std::vector<std::pair<GroupId, MemberId>> unsynced_;
   uint64_t elections_won_ = 0;
   CopySlots small_copies_{128};
   CopySlots large_copies_{4};

@@ -44,7 +44,9 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
 Replica::~Replica() {
   incoming.End();
   cluster_.replicas().Remove(*this);
-  cluster_.node().Close(*group_, is_removed_);
+  const bool may_return = has_files() && store_->files()->is_removal_unsynced();
+  if (may_return) cluster_.replicas().ForgetAfterSync(group_->id(), group_->self());
+  cluster_.node().Close(*group_, is_removed_ && !may_return);
   strand_.engine.directory.CatalogOf(key_.account).Unlist(key_.name);
 }
 

@@ -164,6 +164,29 @@ TEST_F(Scenario, ARemovedServerThatWasOnlyCutOffStopsServingItsFormerStream) {
   EXPECT_THAT(world_.log, testing::HasSubstr("up to sequence 1 are now in martlet/replaced"));
 }
 
+TEST_F(Scenario, AMemberKeepsItsVotesUntilTheRemovalOfItsFilesIsSynced) {
+  Create(R"("num_replicas":3)");
+  Server& server = Leader();
+  const raft::Group& group = server.Find("S")->group();
+  const raft::GroupOptions options = {.id = group.id(), .self = group.self(), .on_change = [] {}};
+  const uint64_t term = group.term();
+  const auto recorded_term = [&] {
+    raft::Node& node = server.cluster().node();
+    raft::Group& again = node.Open(options);
+    const uint64_t found = again.term();
+    node.Close(again, /*forget=*/false);
+    return found;
+  };
+  server.disk->set_fault([](const std::string& path) { return path == "streams"; });
+  EXPECT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+  world_.Pass(3000);
+  ASSERT_EQ(server.Find("S"), nullptr);
+  EXPECT_EQ(recorded_term(), term);
+  server.disk->Heal();
+  world_.Pass(2000);
+  EXPECT_EQ(recorded_term(), 0U);
+}
+
 TEST_F(Scenario, AWaitingPullEndsWhenAllServersStop) {
   Create();
   ASSERT_FALSE(
