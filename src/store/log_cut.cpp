@@ -1,5 +1,6 @@
 #include "store/log_cut.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,13 +25,19 @@ bool CutLog(BlockFiles& files, uint64_t last) {
   if (!files.RemoveSummary(blocks.back()) || !files.Load(blocks.back(), text)) return false;
   // All up to the last message that stays was synced. Damage there is kept for the load to report.
   size_t synced = 0;
+  bool is_packed = false;
   std::string marks;
   for (const std::string_view record : FindRecords(text, files.seed())) {
     const Mark mark = ReadMark(record);
-    if (mark == Mark::kPacked) return true;
-    if (ReadRecord(record).sequence > last) continue;
+    const size_t end = static_cast<size_t>(record.data() - text.data()) + record.size();
+    // That mark has the size of what was compressed. Marks of removals follow, and may be torn.
+    if (mark == Mark::kPacked) {
+      is_packed = true;
+      synced = std::min(static_cast<size_t>(ReadRecord(record).time_ns), text.size());
+    }
+    if (is_packed ? end <= synced : ReadRecord(record).sequence > last) continue;
     if (mark == Mark::kNone || mark == Mark::kFrame) {
-      synced = static_cast<size_t>(record.data() - text.data()) + record.size();
+      synced = end;
       marks.clear();
     } else {
       marks += record;

@@ -347,6 +347,30 @@ TEST(Encryption, AReplicaIsCutBackAlthoughItsTornLogWasConverted) {
   EXPECT_EQ(kEncryptedLog.Open(disk, kEncodedBlockBytes / 16)->state().last_sequence, 2U);
 }
 
+TEST(Compression, TornMarksBehindACompressedBlockCostAReplicaNoSequences) {
+  SimulatedDisk disk(1);
+  std::string first;
+  {
+    const auto log = kCompressedLog.Open(disk, kEncodedBlockBytes / 16);
+    AppendOrders(*log, 60);
+    ReclaimAll(*log);
+    for (const uint64_t sequence : {1, 2, 3}) log->Remove(sequence);
+    ASSERT_TRUE(log->Commit(false));
+    first = disk.Files().front();
+  }
+  std::string text;
+  ASSERT_TRUE(disk.ReadIfPresent(first, SIZE_MAX, text));
+  ASSERT_EQ(ReadMark(FindRecords(text, 7).front()), Mark::kPacked);
+  disk.Truncate(first, text.size() - 4);
+  BlockFiles files(disk, "d", 7);
+  ASSERT_TRUE(CutLog(files, 5));
+  LoadReport report;
+  const auto log = kCompressedLog.Open(disk, kEncodedBlockBytes / 16, &report);
+  EXPECT_EQ(report.lost_count, 0U);
+  EXPECT_GT(log->state().last_sequence, 5U);
+  ExpectOrders(*log, {1, 2});
+}
+
 TEST(Encryption, AConversionHidesDamagedBytesAndKeepsTheLoss) {
   SimulatedDisk disk(1);
   {
