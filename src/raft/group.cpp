@@ -136,7 +136,8 @@ std::vector<Group::Peer> Group::Peers() const {
   for (const Other& other : others_) {
     const uint64_t ticks = others_.SilentTicks(other);
     peers.push_back({other.id, other.votes, other.matched,
-                     ticks == kNever ? UINT64_MAX : ticks * Node::kTickMs});
+                     ticks == kNever ? UINT64_MAX : ticks * Node::kTickMs,
+                     other.matched < log_->entries.base()});
   }
   return peers;
 }

@@ -39,7 +39,8 @@ class Group {
     MemberId id = 0;
     bool votes = false;
     uint64_t matched = 0;
-    uint64_t silent_ms = 0;  // UINT64_MAX: never heard of
+    uint64_t silent_ms = 0;      // UINT64_MAX: never heard of
+    bool may_need_copy = false;  // the log does not reach back to `matched`
   };
 
   /// For Node::Open().

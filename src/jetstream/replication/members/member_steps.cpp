@@ -1,6 +1,7 @@
 #include "jetstream/replication/members/member_steps.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace martlet::jetstream {
 
@@ -21,6 +22,9 @@ MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Pe
     return should_vote(id) || std::ranges::count(wanted.learners, id) > 0;
   };
   const auto is_online = [](const Member& peer) { return peer.silent_ms < kOfflineMs; };
+  const auto can_commit = [&](const Member& peer) {
+    return is_online(peer) && !peer.may_need_copy;
+  };
 
   for (const Member& peer : peers) {
     if (!peer.votes && !is_wanted(peer.id)) return {Kind::kChange, raft::Change::kRemove, peer.id};
@@ -34,24 +38,29 @@ MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Pe
   }
   bool all_vote = true;
   size_t voters = 1;
-  size_t online = 1;
+  size_t committing = 1;
   for (const Member& peer : peers) {
     if (peer.votes) {
       ++voters;
-      if (is_online(peer)) ++online;
+      if (can_commit(peer)) ++committing;
     } else if (should_vote(peer.id)) {
       if (IsCurrent(peer, committed)) return {Kind::kChange, raft::Change::kPromote, peer.id};
       all_vote = false;
     }
   }
-  // The one that is silent for the longest goes first: it may be about to count as offline.
+  // Among equals, the one that is silent for the longest goes first: it may be about to count as
+  // offline.
+  const auto urgency = [&](const Member& peer) {
+    return std::tuple(!is_online(peer), peer.may_need_copy, peer.silent_ms);
+  };
   const Member* next = nullptr;
   for (const Member& peer : peers) {
-    if (!is_wanted(peer.id) && (next == nullptr || peer.silent_ms > next->silent_ms)) next = &peer;
+    if (!is_wanted(peer.id) && (next == nullptr || urgency(peer) > urgency(*next))) next = &peer;
   }
   if (next != nullptr) {
     const bool may_go =
-        is_online(*next) ? all_vote && 2 * (online - 1) > voters - 1 : 2 * online > voters;
+        (all_vote || !is_online(*next)) &&
+        (can_commit(*next) ? 2 * (committing - 1) > voters - 1 : 2 * committing > voters);
     return may_go ? MemberStep{Kind::kChange, raft::Change::kRemove, next->id}
                   : MemberStep{Kind::kWait};
   }

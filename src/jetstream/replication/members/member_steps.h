@@ -22,8 +22,8 @@ struct MemberStep {
   friend bool operator==(const MemberStep&, const MemberStep&) = default;
 };
 
-/// Pure. No step leaves the group without a majority that is online, and a working voter goes only
-/// when all wanted ones vote. `peers` are the members besides `self`.
+/// Pure. No step leaves the group without a majority that is online and needs no copy, and a
+/// working voter goes only when all wanted ones vote. `peers` are the members besides `self`.
 MemberStep NextMemberStep(raft::MemberId self, const std::vector<raft::Group::Peer>& peers,
                           uint64_t committed, const raft::Members& wanted);
 

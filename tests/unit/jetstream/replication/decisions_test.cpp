@@ -131,6 +131,12 @@ TEST(MemberSteps, NoRemovalLeavesTheRestWithoutAMajority) {
   EXPECT_EQ(NextMemberStep(1, peers, 100, {{1}, {}}).member, 3);
 }
 
+TEST(MemberSteps, NoRemovalLeavesAMajorityThatWaitsForACopy) {
+  const std::vector<raft::Group::Peer> peers = {{2, true, 100, 50}, {3, true, 90, 0, true}};
+  EXPECT_EQ(NextMemberStep(1, peers, 100, {{3}, {}}).kind, MemberStep::Kind::kWait);
+  EXPECT_EQ(NextMemberStep(1, peers, 100, {{1}, {}}).member, 3);
+}
+
 TEST(CopyPace, GrowsWhileTheSizeAddsLittleToTheRoundTrip) {
   const auto settled = [](uint64_t delay_ms, uint64_t bytes_in_ms) {
     CopyPace pace;
