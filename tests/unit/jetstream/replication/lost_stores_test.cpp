@@ -164,16 +164,16 @@ TEST_F(Scenario, ARemovedServerThatWasOnlyCutOffStopsServingItsFormerStream) {
   EXPECT_THAT(world_.log, testing::HasSubstr("up to sequence 1 are now in martlet/replaced"));
 }
 
-TEST_F(Scenario, AMemberKeepsItsVotesUntilTheRemovalOfItsFilesIsSynced) {
+TEST_F(Scenario, AMemberKeepsItsLogUntilTheRemovalOfItsFilesIsSynced) {
   Create(R"("num_replicas":3)");
   Server& server = Leader();
   const raft::Group& group = server.Find("S")->group();
   const raft::GroupOptions options = {.id = group.id(), .self = group.self(), .on_change = [] {}};
-  const uint64_t term = group.term();
-  const auto recorded_term = [&] {
+  // A log with entries does not fit the blank state in these options.
+  const auto has_log = [&] {
     raft::Node& node = server.cluster().node();
     raft::Group& again = node.Open(options);
-    const uint64_t found = again.term();
+    const bool found = !again.failure().empty();
     node.Close(again, /*forget=*/false);
     return found;
   };
@@ -181,10 +181,10 @@ TEST_F(Scenario, AMemberKeepsItsVotesUntilTheRemovalOfItsFilesIsSynced) {
   EXPECT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
   world_.Pass(3000);
   ASSERT_EQ(server.Find("S"), nullptr);
-  EXPECT_EQ(recorded_term(), term);
+  EXPECT_TRUE(has_log());
   server.disk->Heal();
   world_.Pass(2000);
-  EXPECT_EQ(recorded_term(), 0U);
+  EXPECT_FALSE(has_log());
 }
 
 TEST_F(Scenario, AWaitingPullEndsWhenAllServersStop) {
