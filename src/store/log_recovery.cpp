@@ -65,6 +65,7 @@ class LogRecovery {
   void LoadRecords(LogBlock& block, uint64_t offset, std::string_view text);
   void LoadMessage(LogBlock& block, uint64_t offset, const StoredMessage& message);
   bool LoadFrame(LogBlock& block, uint64_t offset, std::string_view record);
+  void ReportGap(uint64_t last);
   void CountInBatch(uint64_t sequence);
   void DropBrokenBatches();
 
@@ -304,6 +305,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
         break;
       case Mark::kReached:
         CountInBatch(message.sequence);
+        if (doubtful_ > 0 && message.sequence > state().last_sequence) ReportGap(message.sequence);
         index_.Reach(message.sequence, message.time_ns);
         break;
       case Mark::kPacked:
@@ -323,6 +325,15 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
   found_.needs_block = block.damaged || block.packed;
 }
 
+// A record behind damage shows which sequences that can have taken. A compacted block does not say
+// which of them were removed.
+void LogRecovery::ReportGap(uint64_t last) {
+  doubtful_ = 0;
+  const uint64_t gap = last - state().last_sequence;
+  found_.report.AddLost(state().last_sequence + 1, gap);
+  found_.report.has_lost_inside |= gap > 0;
+}
+
 [[gnu::flatten]] void LogRecovery::LoadMessage(LogBlock& block, uint64_t offset,
                                                const StoredMessage& message) {
   CountInBatch(message.sequence);
@@ -330,12 +341,7 @@ void LogRecovery::LoadRecords(LogBlock& block, uint64_t offset, std::string_view
       message.sequence - block.first >= UINT32_MAX) {
     return;
   }
-  if (std::exchange(doubtful_, 0) > 0) {
-    const uint64_t gap = message.sequence - state().last_sequence - 1;
-    // A compacted block does not say which of them were removed.
-    found_.report.AddLost(state().last_sequence + 1, gap);
-    found_.report.has_lost_inside |= gap > 0;
-  }
+  if (doubtful_ > 0) ReportGap(message.sequence - 1);
   const size_t bytes = RecordBytes(message);
   index_.Add(block, LogEntry::Of(block.first, offset, bytes, message), message);
 }

@@ -347,6 +347,27 @@ TEST(Encryption, AReplicaIsCutBackAlthoughItsTornLogWasConverted) {
   EXPECT_EQ(kEncryptedLog.Open(disk, kEncodedBlockBytes / 16)->state().last_sequence, 2U);
 }
 
+TEST(Erasure, TheMarksThatItLeavesHideNoDamageBeforeThem) {
+  SimulatedDisk disk(1);
+  {
+    const auto log = kPlainLog.Open(disk, kEncodedBlockBytes);
+    AppendOrders(*log, 4);
+    ASSERT_TRUE(log->Commit(true));
+    log->PlanErasure(4);
+    log->Remove(4);
+    ASSERT_TRUE(log->Commit(true) && log->is_erased());
+    AppendOrders(*log, 2);
+    ASSERT_TRUE(log->Commit(true));
+  }
+  const std::string block = disk.Files().front();
+  std::string text;
+  ASSERT_TRUE(disk.ReadIfPresent(block, SIZE_MAX, text));
+  ASSERT_TRUE(disk.Open(block, Disk::Mode::kExisting)->Write(text.find(OrderOf(3)), "oops"));
+  LoadReport report;
+  EXPECT_EQ(kPlainLog.Open(disk, kEncodedBlockBytes, &report)->state().last_sequence, 6U);
+  EXPECT_EQ(report.lost, (std::vector<uint64_t>{3, 4}));
+}
+
 TEST(Compression, TornMarksBehindACompressedBlockCostAReplicaNoSequences) {
   SimulatedDisk disk(1);
   std::string first;
