@@ -44,7 +44,8 @@ bool EarlyElection::OnPreVote(const PlainMessage& request) {
 
 void EarlyElection::Continue() {
   // Its last frames can come after that news, by another connection or shard.
-  if (group_.node_.now_ < until_ && group_.term() == term_ && ServerOf(group_.leader()) == lost_)
+  if (lost_ != 0 && group_.node_.now_ < until_ && group_.term() == term_ &&
+      ServerOf(group_.leader()) == lost_)
     ForgetLeader();
   if (!wants_campaign_ || !is_active() || !group_.MayCampaign()) return;
   wants_campaign_ = false;

@@ -23,6 +23,9 @@ class EarlyElection {
   explicit EarlyElection(Group& group) : group_(group) {}
 
   void OnDisconnected(ServerId server);
+  void OnConnected(ServerId server) {
+    if (server == lost_) lost_ = 0;
+  }
   /// Returns whether raft-rs should answer it.
   bool OnPreVote(const PlainMessage& request);
   /// Asks for votes once its entries are durable.
@@ -33,7 +36,7 @@ class EarlyElection {
   void ForgetLeader();
 
   Group& group_;
-  ServerId lost_ = 0;
+  ServerId lost_ = 0;  // 0: it is connected again
   uint64_t term_ = 0;
   uint64_t until_ = 0;  // in ticks
   bool wants_campaign_ = false;

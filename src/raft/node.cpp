@@ -187,6 +187,10 @@ void Node::OnDisconnected(ServerId server) {
   for (const auto& [id, group] : groups_) group->early_election_.OnDisconnected(server);
 }
 
+void Node::OnConnected(ServerId server) {
+  for (const auto& [id, group] : groups_) group->early_election_.OnConnected(server);
+}
+
 constexpr uint64_t kSlowdown = 10;
 
 bool Node::ExcusesFollower(MemberId member) const {

@@ -111,6 +111,7 @@ class Node {
   void OnCongested(ServerId server);
   /// The connection to that server has closed; see EarlyElection.
   void OnDisconnected(ServerId server);
+  void OnConnected(ServerId server);
   /// These have announced a pause. Their silence counts a tenth for a leader's quorum.
   void SetPaused(std::vector<ServerId> servers) { paused_ = std::move(servers); }
   void OnRelay(RelayBatch batch);

@@ -138,6 +138,8 @@ void ServerRoster::FollowReachable(const std::vector<ServerId>& servers) {
   for (const ServerId server : servers) {
     const auto known = reachable_.find(server);
     reachable[server] = known != reachable_.end() ? known->second : engine_.timers.now();
+    if (known == reachable_.end() && server != cluster_.self() && cluster_.is_started())
+      cluster_.node().OnConnected(server);
   }
   reachable.erase(cluster_.self());
   // It may come back with another number of shards.

@@ -111,6 +111,23 @@ TEST(RaftGroup, TheLastFrameOfALostLeaderDelaysNoElection) {
   }
 }
 
+TEST(RaftGroup, LinksThatBreakInTurnDeposeNobody) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
+    World world(3, seed);
+    Group& leader = world.FoundAndElect({1, 2, 3}, seed);
+    const uint64_t term = leader.term();
+    for (const ServerId follower : {2, 3}) {
+      world[follower].node->OnDisconnected(1);
+      world[follower].node->OnConnected(1);
+      ASSERT_TRUE(world.Commit("one", seed));
+      world.Run(200);
+    }
+    world.Run(1000);
+    EXPECT_TRUE(leader.is_leader()) << seed;
+    EXPECT_EQ(leader.term(), term) << seed;
+  }
+}
+
 TEST(RaftGroup, ABrokenLinkDeposesNobody) {
   for (const uint64_t broken_ms : {0, 300, 10'000}) {
     World world(3);
