@@ -65,10 +65,13 @@ void Cluster::OnFirstStarted() {
 }
 
 // The log of a stream that is offline must stay, and nobody knows which that is.
+// So must that of a removed one, while a power cut could bring its files back.
 void Cluster::OnLoaded() {
   Directory& directory = engine_.directory;
   if (is_started_ && directory.offline().size() == 0 &&
-      directory.log_placement().knows_all_streams())
+      directory.log_placement().knows_all_streams() &&
+      (engine_.disk == nullptr || StreamFiles::SyncRemovals(*engine_.disk) ||
+       StreamFiles::HasNone(*engine_.disk)))
     node().ForgetAllBut({});
 }
 

@@ -182,6 +182,8 @@ bool StreamFiles::Remove() {
 
 bool StreamFiles::SyncRemovals(store::Disk& disk) { return disk.SyncDirectory(kStreams); }
 
+bool StreamFiles::HasNone(store::Disk& disk) { return disk.IsMissing(kStreams); }
+
 bool StreamFiles::IsCrashLeftover(const store::Checkpoint& consumer) const {
   constexpr size_t kSectorBytes = 512;
   std::string text;

@@ -86,6 +86,8 @@ class StreamFiles {
   bool is_removal_unsynced() const { return is_removal_unsynced_; }
   /// Syncs the removals of all streams.
   static bool SyncRemovals(store::Disk& disk);
+  /// Whether the store has never had a stream.
+  static bool HasNone(store::Disk& disk);
 
   /// Nothing: the disk says why.
   std::optional<std::vector<std::string>> Consumers() const;
