@@ -14,8 +14,7 @@ inline constexpr Time kRecoveryTime = 20 * kSecond;
 
 enum class Cause : uint8_t {
   kOutage,
-  kPlannedStop,  // in a run without failures
-  kTornCommit,   // that a server has reported
+  kTornCommit,  // that a server has reported
   kPowerCut,
   kFullDisk,
   kDiskErrors,

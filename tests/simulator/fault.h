@@ -111,7 +111,6 @@ class Fault {
     const int signal = chance_.Pick({SIGTERM, SIGUSR2});
     Begin(signal == SIGTERM ? "stop" : "lame duck mode");
     node_.Stop(signal);
-    if (!world_.has_failures()) NoteCause(Cause::kPlannedStop, node_.host, Now() + duration_);
     if (world_.has_failures() && chance_.OneIn(2)) {
       Begin("power cut after its stop");
       node_.CutPower();

@@ -126,7 +126,7 @@ bool Passes(const Arguments& arguments, Outcome& outcome) {
   CHECK(::wait(&status) == child);
   std::fprintf(stdout, "seed %" PRIu64 " hash %016" PRIx64 " ", arguments.run.seed, outcome.hash);
   if (outcome.is_skipped) {
-    std::fprintf(stdout, "is skipped: %s\n", outcome.failure.data());
+    std::fputs("is skipped: its servers or faults do not fit that workload\n", stdout);
   } else if (WIFSIGNALED(status) && outcome.failure[0] == '\0') {
     std::fprintf(stdout, "FAILS a crash: signal %d\n", WTERMSIG(status));
   } else {

@@ -191,7 +191,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   World world(chance.Fork(), faults, options.uses_jwts || options.seed % 5 == 0, shape);
   if (const Workload* const named = FindWorkload(workload);
       named != nullptr && !Fits(*named, world))
-    Skip("its servers or faults do not fit that workload");
+    return NoteSkipped();
   world.tries_known_faults = options.tries_known_faults;
   PickSizes(chance.Fork());
   StartServers(world, chance, options);

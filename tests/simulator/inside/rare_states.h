@@ -17,7 +17,6 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a checkpoint is written",
     "a copy is installed",
     "a copy has consumers",
-    "a majority waits for a copy",
     "a damaged replica is replaced",
     "a repair asks all replicas",
     "replicas are compared",

@@ -46,6 +46,8 @@ void TraceTraffic(std::string_view connection, std::string_view bytes) {
 
 uint64_t TrafficBytes() { return trace_outcome->bytes; }
 
+void NoteSkipped() { trace_outcome->is_skipped = true; }
+
 void NoteReached(size_t state) { trace_outcome->reached.set(state); }
 
 void NoteRequests(int64_t all, int64_t excusable) {
@@ -58,13 +60,6 @@ void NoteFailure(std::string_view rule, std::string_view details) {
                 static_cast<int>(rule.size()), rule.data(), NowSeconds(),
                 static_cast<int>(details.size()), details.data());
   std::fflush(stdout);
-}
-
-void Skip(std::string_view reason) {
-  trace_outcome->is_skipped = true;
-  reason.copy(trace_outcome->failure.data(), trace_outcome->failure.size() - 1);
-  std::fflush(stdout);
-  ::_exit(0);
 }
 
 void Fail(std::string_view rule, std::string_view details) {

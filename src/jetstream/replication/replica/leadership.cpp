@@ -176,10 +176,7 @@ void Leadership::Await(absl::FunctionRef<bool()> is_done) {
     if (is_done()) return;
     if (IsDeleted() && replica_.has_other_voters()) return Resign();
     // The majority may need a member that waits for a copy, which takes a clean log.
-    if (replica_.sender.has_requests() && replica_.now() >= began + kRetryMs) {
-      base::RareState("a majority waits for a copy");
-      return Resign();
-    }
+    if (replica_.sender.has_requests() && replica_.now() >= began + kRetryMs) return Resign();
     if (!replica_.group().has_next()) replica_.Wait();
   }
 }
