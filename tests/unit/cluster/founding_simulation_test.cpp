@@ -556,7 +556,8 @@ constexpr std::string (*kCopyCases[])(FoundingWorld) = {
 
 TEST(FoundingSimulation, OneClusterIsFoundedAndAllJoinIt) {
   uint64_t founded_under_faults = 0;
-  const std::vector<uint64_t> seeds = FoundingSeeds();
+  // Also with a sanitizer, because fewer can miss the share below by chance.
+  const std::vector<uint64_t> seeds = TestSeeds(std::max(Rounds(300U), 150U));
   for (const uint64_t seed : seeds) {
     FoundingWorld world(seed, Flaw::kNone);
     world.RunWithFaults(kFaultySteps);
@@ -568,8 +569,7 @@ TEST(FoundingSimulation, OneClusterIsFoundedAndAllJoinIt) {
     ASSERT_TRUE(world.AreAllMembers()) << "seed " << seed;
     ASSERT_EQ(world.refusals(), 0U) << "seed " << seed;
   }
-  // The few seeds of a sanitizer's run can miss that share by chance.
-  EXPECT_GT(founded_under_faults, seeds.size() < 100 ? 0 : seeds.size() / 4);
+  EXPECT_GT(founded_under_faults, seeds.size() / 4);
 }
 
 TEST(FoundingSimulation, AWipedMajorityBeginsNoSecondHistory) {
