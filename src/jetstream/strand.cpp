@@ -242,7 +242,10 @@ void Strand::Turn() {
   if (serves) HandleMessages();
   const bool delivers = serves && !held && !is_hidden();
   if (delivers) CheckConsumers();
-  if (stream != nullptr) stream->ContinueWork();
+  if (stream != nullptr) {
+    stream->ContinueWork(
+        [this] { return !outbox.empty() || !ready.empty() || !input_.empty() || !calls_.empty(); });
+  }
   commits->EndInput(AwaitsCommit());
   wants_work_ = false;
   if (offload != nullptr) offload->Continue();

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/fiber.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/account.h"
@@ -121,8 +122,26 @@ bool Stream::BeginTurn() {
   return config_.is_hidden() || expiry_.BeginTurn();
 }
 
-void Stream::ContinueWork() {
-  jobs_.Continue(Slice(context_));
+void Stream::RemoveInSlices(absl::FunctionRef<void()> slice, absl::FunctionRef<bool()> goes_on) {
+  constexpr int kSlicesMax = 16;  // loaded blocks stay in memory until the commit
+  const auto removed = [this] { return log_.state().last_sequence - log_.state().messages; };
+  const uint64_t before = removed();
+  slice();
+  // A replica in memory copies what it removes, until the commit.
+  if (config_.storage != Storage::kFile) return;
+  for (int slices = 1; goes_on() && slices < kSlicesMax && removed() - before < kSliceSteps / 4 &&
+                       context_.engine.memory_level() < base::MemoryLevel::kShort;
+       ++slices) {
+    base::Fiber::Yield();
+    slice();
+  }
+}
+
+void Stream::ContinueWork(absl::FunctionRef<bool()> is_awaited) {
+  if (!jobs_.empty()) {
+    RemoveInSlices([this] { jobs_.Continue(Slice(context_)); },
+                   [&] { return !jobs_.empty() && !is_awaited(); });
+  }
   sources_.StoreFetched();
   ReportUsage();
 }

@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include <absl/functional/function_ref.h>
+
 #include "jetstream/commit_path.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/consumer/consumer_set.h"
@@ -122,9 +124,13 @@ class Stream {
 
   /// Before the input of a turn. False: input and deliveries must wait for a later one.
   bool BeginTurn();
-  /// In each turn: before its commit, and at its end.
-  void ContinueWork();
+  /// In each turn: before its commit, and at its end. `is_awaited`: a client waits for the commit
+  /// or for the next turn.
+  void ContinueWork(absl::FunctionRef<bool()> is_awaited);
   void EndTurn();
+  /// A slice that has to load blocks removes little, and with a sync after each one a slow disk
+  /// might never catch up. So several share a commit, as long as `goes_on`.
+  void RemoveInSlices(absl::FunctionRef<void()> slice, absl::FunctionRef<bool()> goes_on);
   /// Whether it needs another turn.
   bool has_work() { return !jobs_.empty() || sources_.has_work(); }
 

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/fiber.h"
 #include "jetstream/headers.h"
 #include "jetstream/stream/expiry_rules.h"
 #include "jetstream/stream/stream.h"
@@ -67,21 +66,8 @@ bool StreamExpiry::BeginTurn() {
          (config_.allow_message_ttl && context_.engine.memory_level() >= base::MemoryLevel::kShort);
 }
 
-// A slice that has to load blocks removes little. With a sync after each one, clients would wait
-// much longer, and a slow disk might never catch up.
 void StreamExpiry::CatchUp() {
-  constexpr int kSlicesMax = 16;  // loaded blocks stay in memory until the commit
-  const auto removed = [this] { return log_.state().last_sequence - log_.state().messages; };
-  const uint64_t before = removed();
-  RemoveSlice();
-  // A replica in memory copies what it removes, until the commit.
-  if (config_.storage != Storage::kFile) return;
-  for (int slices = 1; is_behind_ && slices < kSlicesMax && removed() - before < kSliceSteps / 4 &&
-                       context_.engine.memory_level() < base::MemoryLevel::kShort;
-       ++slices) {
-    base::Fiber::Yield();
-    RemoveSlice();
-  }
+  stream_.RemoveInSlices([this] { RemoveSlice(); }, [this] { return is_behind_; });
 }
 
 // With a failed disk, a removal would turn the answer to a read into an error.

@@ -23,7 +23,7 @@ class StreamJob {
 };
 
 /// Gives a job its first slice at once, so that a short one is done before the next request. Longer
-/// ones queue up, and get a slice in each turn.
+/// ones queue up, and get at least a slice in each turn.
 ///
 /// Ownership:  its stream's; it owns the jobs.
 /// Thread:     that of the engine.

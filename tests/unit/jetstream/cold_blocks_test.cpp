@@ -277,6 +277,18 @@ TEST_F(ColdBlocks, TtlsThatEndInManyBlocksShareTheirSyncs) {
   EXPECT_LT(static_cast<uint64_t>(disk_.syncs() - syncs), (log().pager().loads() - loads) / 4);
 }
 
+TEST_F(ColdBlocks, APurgeInManyBlocksSharesItsSyncs) {
+  Configure("CREATE", "");
+  for (int at = 0; at < 12'000; ++at) world_.Publish(at % 40 < 3 ? "s.1" : "s.0", "x");
+  Wait();
+  Restart();
+  const uint64_t loads = log().pager().loads();
+  const int64_t syncs = disk_.syncs();
+  EXPECT_PRED2(Says, Api("STREAM.PURGE.S", R"({"filter":"s.1"})"), R"("purged":900)");
+  ASSERT_GT(log().pager().loads() - loads, 64U);
+  EXPECT_LT(static_cast<uint64_t>(disk_.syncs() - syncs), (log().pager().loads() - loads) / 4);
+}
+
 TEST_F(ColdBlocks, TtlsEndAroundABlockThatCannotBeRead) {
   Configure("CREATE", R"(,"allow_msg_ttl":true)");
   Fill(600, Header("Nats-TTL: 1h"));
