@@ -37,8 +37,11 @@ void LogCommitter::ListBlocks(uint64_t from) {
 void LogCommitter::ListLastBlock() {
   if (blocks_.empty()) return;
   const LogBlock& block = blocks_.back();
-  if (block.has_file && block.messages > 0 && block.first + block.messages <= committed_)
-    files_->inventory().AddDurably(block.first, block.Previous(committed_));
+  if (!block.has_file || block.messages == 0) return;
+  const uint64_t last = block.Previous(committed_);
+  // Without removals the totals show a lost end too, so the row is not worth a sync.
+  block.first + block.messages <= committed_ ? files_->inventory().AddDurably(block.first, last)
+                                             : files_->inventory().Add({{block.first, last}});
 }
 
 void LogCommitter::OnBlockStarted() {

@@ -53,8 +53,8 @@ class LogCommitter {
   /// Enters the blocks from the one with this sequence on in the inventory. REQUIRES: all that is
   /// committed is durable.
   void ListBlocks(uint64_t from);
-  /// The same for the last block, durably, if it has marks of removals. A cut that takes as many of
-  /// those as messages leaves the totals of the log as they were.
+  /// The same for the last block, and durably if it has marks of removals. A cut that takes as many
+  /// of those as messages leaves the totals of the log as they were.
   void ListLastBlock();
   /// The last block is new, so the one before it is full.
   void OnBlockStarted();

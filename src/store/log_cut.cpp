@@ -1,6 +1,7 @@
 #include "store/log_cut.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,10 +10,29 @@
 #include "store/record.h"
 
 namespace martlet::store {
+namespace {
+
+// If the row of the block with `last` goes further and its file does not, the file has lost its
+// end. The row then stays as far as `last`, for the load to report.
+bool KeepRowOfLostEnd(BlockFiles& files, const std::vector<uint64_t>& blocks, uint64_t last) {
+  const BlockInventory::Rows& rows = files.inventory().rows();
+  const auto behind = rows.upper_bound(last);
+  if (behind == rows.begin() || std::prev(behind)->second <= last) return true;
+  const uint64_t block = std::prev(behind)->first;
+  std::string text;
+  if (std::ranges::binary_search(blocks, block) && !files.Load(block, text)) return false;
+  const auto is_cut = [&](std::string_view record) { return ReadRecord(record).sequence > last; };
+  return std::ranges::any_of(FindRecords(text, files.seed()), is_cut) ||
+         files.inventory().Lower(block, last);
+}
+
+}  // namespace
 
 bool CutLog(BlockFiles& files, uint64_t last) {
   std::optional<BlockFiles::Names> names = files.List();
-  if (!names || !files.inventory().WithdrawBehind(last)) return false;
+  if (!names || !KeepRowOfLostEnd(files, names->blocks, last) ||
+      !files.inventory().WithdrawBehind(last))
+    return false;
   std::vector<uint64_t>& blocks = names->blocks;
   const size_t before = blocks.size();
   for (; !blocks.empty() && blocks.back() > last; blocks.pop_back()) {

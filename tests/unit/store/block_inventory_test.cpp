@@ -214,6 +214,17 @@ TEST_F(Inventory, WhatAReplicaCutsOffIsNoLoss) {
   EXPECT_EQ(log_->state().last_sequence, 30U);
 }
 
+TEST_F(Inventory, WhatAReplicaCutsOffHidesNoLostEnd) {
+  log_.reset();
+  disk_.Truncate(BlockPathsOf(disk_).front(), 0);
+  BlockFiles files(disk_, "d", 7);
+  ASSERT_TRUE(CutLog(files, 3));
+  LoadReport report;
+  log_ = kPlainLog.Open(disk_, kInventoryBlockBytes, &report);
+  EXPECT_TRUE(report.has_lost_inside);
+  EXPECT_EQ(report.lost, (std::vector<uint64_t>{1, 2, 3}));
+}
+
 // After a failed sync the page cache shows a revocation that a power cut would take.
 TEST(LeftJournal, NeverOverwritesWhatAFileHasGotSince) {
   for (int64_t calls = 0; calls < 12; ++calls) {

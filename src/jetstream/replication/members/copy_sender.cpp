@@ -61,6 +61,8 @@ void CopySender::ServeAll() {
     replica_.group().Retain(0);
   }
   for (const auto& [server, request] : std::exchange(copy_requests_, {})) {
+    // The receiver removes the messages that this replica lacks.
+    if (!replica_.leads()) replica_.damage.CheckLoad();
     if (!replica_.group().is_leader() || !replica_.store().is_loaded() ||
         replica_.store().head().damaged || replica_.is_malformed() || !Serve(server, request))
       return;

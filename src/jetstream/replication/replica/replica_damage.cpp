@@ -25,25 +25,25 @@ bool ReplicaDamage::MayBeOfEarlierGroup() const {
 
 void ReplicaDamage::CheckTotals() {
   const uint64_t applied = replica_.group().applied().index;
-  if (applied == 0 || applied < trusted_from_ || replica_.is_malformed() ||
-      replica_.group().needs_copy())
-    return;
-  ReplicaStore& own = replica_.store();
-  // A sole voter keeps its damaged files, so each start finds the loss that it has reported.
-  const bool has_new_loss =
-      own.TakeLostSynced() && (replica_.has_other_voters() || !own.head().loss);
-  if (!own.has_expected_totals()) {
+  if (applied > 0 && applied >= trusted_from_ && !replica_.is_malformed() &&
+      !replica_.group().needs_copy() && !replica_.store().has_expected_totals())
     Note("differs from what its group has committed");
-  } else if (has_new_loss) {
-    // The damage may also have taken the marks of as many removals.
+  CheckLoad();
+}
+
+void ReplicaDamage::CheckLoad() {
+  ReplicaStore& own = replica_.store();
+  if (replica_.group().applied().index == 0 || replica_.is_malformed()) return;
+  // A sole voter keeps its damaged files, so each start finds the loss that it has reported.
+  if (own.TakeLostSynced() && (replica_.has_other_voters() || !own.head().loss))
     Note("has a damaged file");
-  }
 }
 
 void ReplicaDamage::Note(const std::string& what) {
   ReplicaRecord& head = replica_.store().head();
   if (std::exchange(head.damaged, true)) return;
   head.damaged_in = head.member.group;
+  replica_.files.SaveHead();  // later writes may hide the damage from the next start
   damaged_since_ = replica_.now();
   lacks_sound_leader_ = false;
   if (replica_.has_other_voters())

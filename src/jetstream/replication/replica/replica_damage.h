@@ -31,7 +31,11 @@ class ReplicaDamage : private ReplicaPart {
   /// Such a group may have given the same sequences to other messages.
   bool MayBeOfEarlierGroup() const;
 
+  /// Includes CheckLoad().
   void CheckTotals();
+  /// Notes what the last load has missed of the synced messages. Unlike the totals, that is known
+  /// before any entry is committed.
+  void CheckLoad();
   void Note(const std::string& what);
   /// Returns false if no other member can help, and the message must be given up.
   bool Repairs(uint64_t sequence);

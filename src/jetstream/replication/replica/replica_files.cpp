@@ -59,8 +59,8 @@ bool ReplicaFiles::Save() {
   SIMULATOR_CHECK(member.group == replica_.group().id() && member.id == replica_.group().self());
   // A member that has failed ignores the position of a copy.
   SIMULATOR_CHECK(position.index >= member.index || !replica_.group().failure().empty());
-  const bool is_saved =
-      position.index == member.index && !replica_.receiver.to_install() && disk_failure_.empty();
+  const bool is_saved = !std::exchange(has_new_head_, false) && position.index == member.index &&
+                        !replica_.receiver.to_install() && disk_failure_.empty();
   member.set_position(position);
   save_at_ = kNotDue;
   if (!is_saved && !NoteDisk(replica_.store().Save(false))) return false;
@@ -86,6 +86,11 @@ void ReplicaFiles::PlanCheckpoint() {
   constexpr uint32_t kSaveMs = 5000;
   if (save_at_ != kNotDue || replica_.store().files() == nullptr) return;
   save_at_ = replica_.now() + kSaveMs + strand_.random.Below(kSaveMs) + DelayForConsumersMs();
+}
+
+void ReplicaFiles::SaveHead() {
+  has_new_head_ = true;
+  if (is_usable()) SaveBy(replica_.now());
 }
 
 bool ReplicaFiles::Recover() {

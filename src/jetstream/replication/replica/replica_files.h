@@ -22,6 +22,8 @@ class ReplicaFiles : private ReplicaPart {
   /// An entry is about to be applied.
   void PlanCheckpoint();
   void SaveBy(uint64_t time_ms) { save_at_ = std::min(save_at_, time_ms); }
+  /// The record has changed without an entry.
+  void SaveHead();
   /// After a failure it tries again once a second. Returns whether the files can be used.
   bool Recover();
   /// Whether something is due that Keep() cannot do while the log has uncommitted changes.
@@ -41,6 +43,7 @@ class ReplicaFiles : private ReplicaPart {
   std::string disk_failure_;
   store::LogState tidied_at_;
   uint64_t save_at_ = kNotDue;
+  bool has_new_head_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -85,7 +85,6 @@ class ReplicaStore final : private EntryReader {
   /// Where the last Load() has missed messages, and any earlier one since it became damaged.
   const std::vector<store::SequenceRange>& lost_at_load() const { return lost_at_load_; }
   /// Whether some of them were synced, so that no crash explains it. Once for each load.
-  /// REQUIRES: all entries that the files may have seen are applied.
   bool TakeLostSynced() { return std::exchange(has_lost_synced_, false); }
   /// Whether the log is what the last entry has said that it should be.
   bool has_expected_totals() const { return head_.totals.Match(log_->state()); }

@@ -267,6 +267,35 @@ TEST_F(Repair, ARemovalThatAReplicaKnowsWhichIsBehindIsNoLoss) {
   ExpectNoLoss(18);
 }
 
+// It is elected, and cannot compare its totals until the other one has confirmed an entry.
+TEST_F(Repair, AReplicaThatIsBehindKeepsWhatItsLeaderHasLost) {
+  for (const bool loses_end : {false, true}) {
+    Fill();
+    Server& behind = Follower();
+    Server& damaged = Leader();
+    Server& away = world_.servers[3 - IndexOf(behind) - IndexOf(damaged)];
+    behind.Kill(false);
+    Publish(BodyOf(kCount + 1));
+    world_.Pass(30'000);
+    away.Kill(false);
+    world_.Request(IndexOf(damaged), "s.a", "uncommitted", {}, 100, [](const auto&) {});
+    world_.Pass(100);
+    damaged.Kill(false);
+    const uint64_t lost = loses_end ? kCount : 25;
+    size_t at = 0;
+    const std::string path = FileWith(damaged, lost, at);
+    loses_end ? damaged.disk->Truncate(path, at) : RemoveBlock(IndexOf(damaged), lost);
+    damaged.Start();
+    behind.Start();
+    world_.Pass(60'000);
+    EXPECT_EQ(behind.Find("S")->store().log()->Next({}, lost), lost);
+    ASSERT_TRUE(world_.StartAll() && BecomeEqual());
+    EXPECT_TRUE(Get(lost));
+    ASSERT_TRUE(world_.Ask("$JS.API.STREAM.DELETE.S").Has("success"));
+    world_.Pass(1000);
+  }
+}
+
 TEST_F(Repair, ALeaderThatCannotWriteADraftLetsAnotherRepair) {
   Fill();
   for (Server& server : world_.servers) server.Kill(false);
