@@ -60,6 +60,8 @@ class Group {
   uint64_t committed() const;
   /// Of the last entry that Next() has returned, or of the last Install().
   const Position& applied() const;
+  /// All members have the entries up to this one, as far as it has heard.
+  uint64_t matched_by_all() const { return kept_.matched_by_all(); }
   /// Empty unless it leads.
   std::vector<Peer> Peers() const;
   /// Why this member takes no part any more; empty: it does. Its files are intact, but its id must

@@ -13,6 +13,22 @@ void KeptEntries::Retain(uint64_t index) {
   Trim();
 }
 
+uint64_t KeptEntries::LastDispensable() const {
+  const Node& node = group_.node_;
+  bool loses_voter = node.IsPaused(group_.self());
+  uint64_t matched = kNever;  // by all that stay
+  for (const Other& other : group_.others_) {
+    if (!other.votes) continue;
+    if (node.IsPaused(other.id) || (group_.is_leader() && node.IsDisconnected(other.id))) {
+      loses_voter = true;
+    } else {
+      // A follower may succeed a leader that is leaving.
+      matched = std::min(matched, group_.is_leader() ? other.matched : matched_by_all_);
+    }
+  }
+  return loses_voter ? matched : kNever;
+}
+
 void KeptEntries::Trim() {
   if (group_.failed()) return;
   const EntryRange& entries = group_.log_->entries;
@@ -24,8 +40,10 @@ void KeptEntries::Trim() {
   uint64_t through = std::min(matched_by_all_, retained_ == 0 ? kNever : retained_);
   through = std::clamp(through, entries.base(), group_.applied_.index);
   // The oldest entry does not count, or a long one would be gone as soon as it is applied.
-  while (through < group_.applied_.index && entries.Weight(through + 1, group_.applied_.index) >
-                                                group_.node_.tuning_.group_kept_bytes) {
+  while (through < group_.applied_.index &&
+         entries.Weight(through + 1, group_.applied_.index) >
+             group_.node_.tuning_.group_kept_bytes &&
+         through < LastDispensable()) {
     ++through;
   }
   DropThrough(through);

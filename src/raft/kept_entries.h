@@ -7,7 +7,9 @@ namespace martlet::raft {
 
 class Group;
 
-/// Keeps them for members that lack them, within the limits of the group and of the node.
+/// Keeps them for members that lack them, within the limits of the group and of the node. While a
+/// voter is leaving or gone, the majority needs the others, so only the node's limit applies to
+/// what they lack.
 ///
 /// Ownership: its group's.
 class KeptEntries {
@@ -25,6 +27,9 @@ class KeptEntries {
   void DropThrough(uint64_t index);
 
  private:
+  /// The majority may need a member that lacks the entries behind it.
+  uint64_t LastDispensable() const;
+
   Group& group_;
   uint64_t matched_by_all_ = 0;
   uint64_t retained_ = 0;

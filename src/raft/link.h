@@ -61,6 +61,8 @@ class Link {
   /// Whether it gets a frame every kHeartbeatTicks.
   bool kept_alive() const { return kept_alive_; }
   void set_kept_alive(bool kept_alive) { kept_alive_ = kept_alive; }
+  bool is_closed() const { return is_closed_; }
+  void set_closed(bool is_closed) { is_closed_ = is_closed; }
 
  private:
   static constexpr uint64_t kCongestedTicks = 4;
@@ -101,6 +103,7 @@ class Link {
   bool due_ = false;
   bool blocked_ = false;
   bool kept_alive_ = false;
+  bool is_closed_ = false;
 
   FrameHead newest_;  // that has arrived
   uint64_t heard_ = kNever;

@@ -184,18 +184,28 @@ void Node::OnCongested(ServerId server) {
 }
 
 void Node::OnDisconnected(ServerId server) {
+  if (FindLink(server) != nullptr) LinkTo(server).set_closed(true);
   for (const auto& [id, group] : groups_) group->early_election_.OnDisconnected(server);
 }
 
 void Node::OnConnected(ServerId server) {
+  if (FindLink(server) != nullptr) LinkTo(server).set_closed(false);
   for (const auto& [id, group] : groups_) group->early_election_.OnConnected(server);
 }
 
 constexpr uint64_t kSlowdown = 10;
 
 bool Node::ExcusesFollower(MemberId member) const {
-  return Excuses(member) ||
-         (now_ % kSlowdown != 0 && std::ranges::count(paused_, ServerOf(member)) > 0);
+  return Excuses(member) || (now_ % kSlowdown != 0 && IsPaused(member));
+}
+
+bool Node::IsPaused(MemberId member) const {
+  return std::ranges::count(paused_, ServerOf(member)) > 0;
+}
+
+bool Node::IsDisconnected(MemberId member) const {
+  const Link* const link = FindLink(ServerOf(member));
+  return link != nullptr && link->is_closed();
 }
 
 bool Node::Excuses(MemberId member) const {

@@ -112,7 +112,8 @@ class Node {
   /// The connection to that server has closed; see EarlyElection.
   void OnDisconnected(ServerId server);
   void OnConnected(ServerId server);
-  /// These have announced a pause. Their silence counts a tenth for a leader's quorum.
+  /// These have announced a pause or a stop, and this server may be one. Their silence counts a
+  /// tenth for a leader's quorum; see also KeptEntries.
   void SetPaused(std::vector<ServerId> servers) { paused_ = std::move(servers); }
   void OnRelay(RelayBatch batch);
   /// Tells the first node again which groups this one has.
@@ -163,6 +164,8 @@ class Node {
   /// Whether this tick does not count for the silence of that member.
   bool Excuses(MemberId member) const;
   bool ExcusesFollower(MemberId member) const;
+  bool IsPaused(MemberId member) const;
+  bool IsDisconnected(MemberId member) const;
   void OnServerEvent(ServerId server, uint64_t silent_ticks);
   void Post(Message message);
   void AskForFlush();

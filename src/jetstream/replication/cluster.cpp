@@ -145,7 +145,6 @@ void Cluster::OnTick() {
     if (ticks_ % kStartTicks == 0 || !std::exchange(has_tried_again_, true)) WantMetaWork();
     return;
   }
-  node().SetPaused(servers_.Leaving());
   node().Tick();
   disk_.CheckHang();
   replicas_.Tick();
@@ -202,6 +201,7 @@ void Cluster::OnMetaLeader() {
 
 void Cluster::HandOver(bool on) {
   if (std::exchange(hands_over_, on) == on || !is_started_) return;
+  servers_.UpdatePaused();
   status_.MarkOutdated();
   replicas_.PokeAll();
   WantMetaWork();
@@ -210,13 +210,17 @@ void Cluster::HandOver(bool on) {
 void Cluster::Stop() {
   stops_ = true;
   HandOver(true);
-  replicas_.PokeAll();
+  for (const auto& [key, replica] : replicas_.all()) replica->succession.OnStop();
 }
 
 bool Cluster::has_handed_over() const {
   if (!is_started_) return true;
-  if (replicas_.has_transfers() || performed_.OwesAnswers()) return false;
-  if (!meta_) return !replicas_.leads_any();
+  if (replicas_.has_transfers() || performed_.OwesAnswers() || replicas_.leads_any()) return false;
+  if (stops_ && std::ranges::any_of(replicas_.all(), [](const auto& one) {
+        return one.second->succession.AwaitsOtherMembers();
+      }))
+    return false;
+  if (!meta_) return true;
   const raft::Group& meta = meta_->group.group();
   // It may be the successor that is being elected. Without it the others would wait for a timeout.
   const auto takes_part = [&](MemberId voter) {
@@ -226,7 +230,7 @@ bool Cluster::has_handed_over() const {
   if (meta.leader() == 0 && meta.term() == meta.applied().term + 1 && voters.size() > 1 &&
       std::ranges::all_of(voters, takes_part))
     return false;
-  return !replicas_.leads_any() && (!meta.is_leader() || meta.applied().members.voters.size() <= 1);
+  return !meta.is_leader() || voters.size() <= 1;
 }
 
 void Cluster::Close() {

@@ -179,6 +179,7 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
     engine_.host.WantWork();
   }
   if (from != cluster_.self() && now.hands_over != before.hands_over) {
+    UpdatePaused();
     if (now.hands_over) awaits_upgrades_until_ = engine_.timers.now() + kUpgradeMs;
     engine_.awaiting.WakeAll();
   }
@@ -245,7 +246,14 @@ base::MemoryLevel ServerRoster::MemoryLevelOf(GroupId group, const raft::Members
   return level;
 }
 
+void ServerRoster::UpdatePaused() {
+  std::vector<ServerId> servers = Leaving();
+  if (cluster_.hands_over()) servers.push_back(cluster_.self());
+  cluster_.node().SetPaused(std::move(servers));
+}
+
 void ServerRoster::UpdateNode() {
+  UpdatePaused();
   std::set<ServerId> servers;
   for (const auto& [id, since] : reachable_) servers.insert(id);
   for (const auto& [id, server] : cluster_.state().servers()) servers.insert(id);

@@ -78,6 +78,7 @@ class ServerRoster {
   void OnStatus(ServerId from, note::Status status);
   /// Gives the Raft node the servers that are reachable or in the meta state.
   void UpdateNode();
+  void UpdatePaused();
   /// Tells the accounts what they use on other servers.
   void CountRemoteUsage();
 

@@ -202,6 +202,17 @@ TEST(RaftGroup, ALaggingMemberNeedsACopyOnlyBeyondTheLimit) {
   }
 }
 
+TEST(RaftGroup, TheLimitSparesAMemberThatTheMajorityIsAboutToNeed) {
+  World world(3, 1, {.group_kept_bytes = 10'000});
+  world.FoundAndElect({1, 2, 3});
+  world[1].node->SetPaused({2});
+  world[3].Stop();
+  for (size_t i = 0; i < 50; ++i) world.Commit(std::string(1000, 'x'));
+  world[3].Start();
+  EXPECT_SOON(world, world.HasConverged());
+  EXPECT_EQ(world[3].replicas[kGroup].copies, 0U);
+}
+
 TEST(RaftGroup, EntriesLeaveMemoryWhenAllHaveThem) {
   World world(3);
   world.FoundAndElect({1, 2, 3});

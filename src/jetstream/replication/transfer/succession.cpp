@@ -94,6 +94,22 @@ void Succession::TryHandOver() {
   replica_.leadership.Resign();
 }
 
+void Succession::OnStop() {
+  committed_at_stop_ = replica_.group().committed();
+  replica_.Poke();
+}
+
+// With more voters that stay, one may lag. With fewer, waiting does not help.
+bool Succession::AwaitsOtherMembers() const {
+  const raft::Group& group = replica_.group();
+  const std::vector<MemberId>& voters = group.applied().members.voters;
+  const auto stays = [&](MemberId voter) {
+    return voter != group.self() && cluster_.servers().CanLead(raft::ServerOf(voter), 0);
+  };
+  return group.matched_by_all() < committed_at_stop_ &&
+         std::ranges::count_if(voters, stays) == std::ssize(voters) / 2 + 1;
+}
+
 const note::Status* Succession::FirstPeer() const {
   const auto assignment = cluster_.state().Find(replica_.key());
   if (assignment == nullptr || assignment->peers.empty()) return nullptr;

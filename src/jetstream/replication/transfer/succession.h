@@ -29,6 +29,11 @@ class Succession : private ReplicaPart {
     rebalance_until_ = 0;
   }
 
+  void OnStop();
+  /// After that: whether its vote is still needed, because a member that stays lacks what was
+  /// committed by then, and may need a copy.
+  bool AwaitsOtherMembers() const;
+
   /// If it leads and the first peer has started lately, it hands over as soon as that can lead.
   void Rebalance();
   bool rebalances() const;
@@ -47,6 +52,7 @@ class Succession : private ReplicaPart {
   const note::Status* FirstPeer() const;
 
   std::optional<ServerId> hands_over_to_;
+  uint64_t committed_at_stop_ = 0;
   uint64_t handed_over_term_ = 0;
   uint64_t leads_not_before_ = 0;
   uint64_t rebalance_from_ = 0;

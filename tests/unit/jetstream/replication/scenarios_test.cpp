@@ -68,6 +68,32 @@ TEST_P(EachStorage, AMemberDropsOldMessagesBeforeItCopiesAndMayRestartMeanwhile)
   EXPECT_EQ(world_.log.find("differs"), std::string::npos);
 }
 
+TEST_F(Scenario, AServerThatStopsWaitsForTheCopyThatItsMajorityNeeds) {
+  Create(R"("num_replicas":3,"max_msgs":5)");
+  const size_t leader = IndexOf(Leader());
+  Server& behind = world_.servers[leader == 2 ? 1 : 2];
+  Server& stopping = world_.servers[3 - leader - IndexOf(behind)];
+  Isolate(behind);
+  world_.Pass(3000);
+  for (int i = 0; i < 40; ++i) ASSERT_NE(Publish(std::string(1 << 20, 'x')), 0);
+  world_.Reconnect();
+  const auto is_ready = [&] {
+    return behind.Find("S")->group().needs_copy() &&
+           stopping.cluster().servers().IsOnline(behind.id);
+  };
+  for (int ms = 0; ms < 5000 && !is_ready(); ++ms) world_.Pass(1);
+  ASSERT_TRUE(is_ready());
+  stopping.Stop();
+  int acknowledged = 0;
+  for (int i = 0; i < 200; ++i, world_.Pass(1)) {
+    world_.Request(leader, "s.a", "x", {}, 5000,
+                   [&](const auto& reply) { acknowledged += reply && reply->Number("seq") != 0; });
+  }
+  world_.Pass(6000);
+  EXPECT_FALSE(stopping.is_up());
+  EXPECT_EQ(acknowledged, 200);
+}
+
 // The size of the only message to copy. A small one comes with the last piece, which does the
 // removal. For a large one the member makes room first.
 class InterruptedCopy : public Scenario, public testing::WithParamInterface<size_t> {};
