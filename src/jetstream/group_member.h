@@ -55,7 +55,8 @@ class GroupMember : public CommitPath {
   virtual const std::shared_ptr<store::MessageLog>& log() const = 0;
   /// For a member that does not lead. A damaged message is fetched from another one.
   virtual bool Read(uint64_t sequence, store::StoredMessage& message) = 0;
-  /// Has it replaced by a copy from another member.
+  /// Has it replaced by a copy from another member, unless its files may be ahead of the entries
+  /// that it has applied, as after an interrupted copy.
   virtual void NoteDamage(const char* what) = 0;
 
   // For offloading.

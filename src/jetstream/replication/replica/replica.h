@@ -89,7 +89,9 @@ class Replica final : public GroupMember {
   bool Read(uint64_t sequence, store::StoredMessage& message) override {
     return reads.Read(sequence, message);
   }
-  void NoteDamage(const char* what) override { damage.Note(what); }
+  void NoteDamage(const char* what) override {
+    if (group_->applied().index >= damage.trusted_from()) damage.Note(what);
+  }
 
   uint64_t id() const override { return group_->self(); }
   std::vector<NamedMember> AllMembers() const override;
