@@ -24,12 +24,18 @@ void SendBatch(NatsClient& client, Chance& chance, std::map<uint64_t, Batch>& ba
     return absl::StrCat("Nats-Batch-Id: ", id, "\r\nNats-Batch-Sequence: ", at, "\r\n");
   };
   if (!client.Request("BATCH", body(1), {}, headers(1))) return;
+  const Time connected_at = client.connection().opened_at();
   for (int64_t at = 2; at < batch.size; ++at) {
     client.Publish("BATCH", body(at), {}, headers(at));
     client.Idle(chance.Spread(kMicrosecond, 20 * kMillisecond));
   }
-  const std::optional<Message> ack = client.Request(
-      "BATCH", body(batch.size), {}, headers(batch.size) + "Nats-Batch-Commit: 1\r\n");
+  const uint64_t commit = client.StartRequest("BATCH", body(batch.size),
+                                              headers(batch.size) + "Nats-Batch-Commit: 1\r\n");
+  // A connection that has closed may have lost some of the messages.
+  constexpr uint64_t kIncomplete = 10176;
+  NatsClient::Errors expected;
+  if (client.connection().opened_at() != connected_at) expected.insert(kIncomplete);
+  const std::optional<Message> ack = client.FinishRequest(commit, expected);
   if (ack) batch.confirmed_end = ack->Number("seq");
 }
 
