@@ -163,8 +163,8 @@ bool IdFiles::Gather(const RecentIds& ids, uint64_t needed, uint64_t committed, 
   // A slow stream should not keep a whole file of old ids.
   constexpr uint64_t kSmallBytes = 64 << 10;
   while (Lacks(ids, needed, old_ns)) {
-    const bool is_done =
-        file_bytes_ >= IdFileBytes() || (file_bytes_ > kSmallBytes && first_ns_ <= old_ns);
+    const bool is_done = is_full_ || file_bytes_ >= IdFileBytes() ||
+                         (file_bytes_ > kSmallBytes && first_ns_ <= old_ns);
     if (is_open() && is_done && pending_.empty()) {
       if (!Write(true)) return false;
       file_.reset();
@@ -193,20 +193,19 @@ void IdFiles::Encode(const RecentIds& ids, uint64_t needed, uint64_t committed) 
   const uint64_t last = std::max(needed, committed);
   RecentIds taken;
   uint64_t bytes = file_bytes_ + pending_.size();
-  bool is_full = false;
+  is_full_ = false;
   ids.ForEachAfter(gathered_, [&](const RecentIds::Id& id) {
     if (id.sequence > last) return false;
     taken.Add(id.text, id.sequence, id.time_ns);
     gathered_ = std::max(gathered_, id.sequence);
     pending_ns_ = std::max(pending_ns_, id.time_ns);
     bytes += id.text.size() + kBytesBesideText;
-    is_full = bytes >= IdFileBytes() && id.sequence <= committed;
-    return !is_full;
+    is_full_ = bytes >= IdFileBytes() && id.sequence <= committed;
+    return !is_full_;
   });
-  if (!is_full) gathered_ = std::max(gathered_, last);
+  if (!is_full_) gathered_ = std::max(gathered_, last);
   AppendIdRecords(taken, disk_.cipher(), pending_);
   if (file_bytes_ == 0) first_ns_ = pending_ns_;
-  if (is_full) first_ns_ = 0;
   segments_.back().newest_ns = pending_ns_;
 }
 

@@ -82,6 +82,7 @@ class IdFiles {
   std::unique_ptr<store::File> file_;
   uint64_t file_bytes_ = 0;
   int64_t first_ns_ = 0;
+  bool is_full_ = false;  // by an estimate, which may be above its size
   bool is_unsynced_ = false;
   bool is_journaled_ = false;
   bool is_blank_ = false;
