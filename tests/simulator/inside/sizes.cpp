@@ -17,14 +17,16 @@ struct Shrinking {
   int64_t halvings = 0;
 };
 
-// In the order of base::Size.
+// In the order of base::Size. A checkpoint syncs its files of ids one after the other, and in
+// production it has eight at most. With smaller files, it would have more than a slow disk can
+// take.
 std::array<Shrinking, 8> shrinkings = {{{"blocks", 9},
                                         {"journals", 7},
                                         {"caches", 10},
                                         {"Raft segments", 8},
                                         {"kept entries", 15},
                                         {"Raft appends", 8},
-                                        {"files of ids and consumers", 12},
+                                        {"files of ids and consumers", 10},
                                         {"slices of work", 7}}};
 
 }  // namespace
