@@ -31,6 +31,9 @@ void EarlyElection::ForgetLeader() {
 }
 
 bool EarlyElection::OnPreVote(const PlainMessage& request) {
+  // Its leader has stepped down. raft-rs would ignore it until the timeout.
+  if (request.from == group_.leader() && request.term == group_.term() + 1)
+    group_.Run({CoreAction::kFollow});
   if (!is_active() || !group_.IsFit() || request.term != term_ + 1) return true;
   // It differs from group to group, which spreads the leaders.
   const auto rank = [&](MemberId member) { return base::Random(member ^ group_.id()).Next(); };

@@ -92,6 +92,17 @@ TEST(RaftGroup, ElectsInOneTermWhenTheLeadersConnectionsClose) {
   }
 }
 
+TEST(RaftGroup, AFollowerAnswersThePreVoteOfItsOwnLeader) {
+  World world(2);
+  Group& leader = world.FoundAndElect({1, 2});
+  ASSERT_TRUE(world.Commit("one"));
+  const uint64_t term = leader.term();
+  leader.StepDown();
+  leader.Campaign();
+  EXPECT_TRUE(world.RunUntil([&] { return leader.is_leader(); }, 300));
+  EXPECT_EQ(leader.term(), term + 1);
+}
+
 TEST(RaftGroup, TheLastFrameOfALostLeaderDelaysNoElection) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     World world(3, seed);
