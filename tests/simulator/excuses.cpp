@@ -34,6 +34,7 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"Error 'Authentication Timeout'", Cause::kOutage},
     {"has sent no INFO in time", Cause::kOutage},
     {"No INFO within first_info_timeout", Cause::kOutage},
+    {"'Stale Leaf Node Connection - Closing'", Cause::kOutage},
     {"have replaced each other", Cause::kOutage},
     {"Pack request error: too many requests", Cause::kOutage},
     {"MQTT has no stream", Cause::kOutage},
