@@ -223,6 +223,11 @@ bool Handshake::OnInfo(Link& link, const proto::RouteInfo& info) {
 /// link has been closed, and is not dialled again.
 bool Handshake::IsWanted(Link& link, const proto::RouteInfo& info) {
   if (link.sought.empty()) return true;
+  // Gossip about a server and its successor may come in either order, and makes only one dial.
+  if (info.server_id != link.sought && missing_.IsAnnouncedAt(info.server_id, link.url)) {
+    lost_.Remove(link.sought);
+    missing_.Remove(std::exchange(link.sought, info.server_id));
+  }
   const bool another = info.server_id != link.sought;
   const bool by_memory = link.dialled && !link.configured;
   if (!another && !(by_memory && info.martlet_apart)) return true;

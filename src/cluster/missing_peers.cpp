@@ -20,9 +20,18 @@ void MissingPeers::Add(const proto::RouteInfo& info) {
   if (std::exchange(missing.address, url->host) != url->host) missing.leads_to.clear();
 }
 
+bool MissingPeers::IsAnnouncedAt(const std::string& server_id, const base::Url& url) const {
+  const auto at = missing_.find(server_id);
+  return at != missing_.end() && at->second.address == url.host;
+}
+
 bool MissingPeers::TellMisled(const std::string& sought, const std::string& leads_to) {
   const auto at = missing_.find(sought);
   if (at == missing_.end() || !at->second.leads_to.empty()) return false;
+  if (at->second.name == leads_to) {
+    missing_.erase(at);
+    return false;
+  }
   at->second.leads_to = leads_to.empty() ? "another server" : leads_to;
   const Missing& missing = at->second;
   core_.Say(base::LogLevel::kWarning, "the address of " + missing.name + ", " + missing.address +

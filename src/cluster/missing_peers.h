@@ -21,8 +21,9 @@ class MissingPeers {
   void Add(const proto::RouteInfo& info);
   void Remove(const std::string& server_id) { missing_.erase(server_id); }
   void Clear() { missing_.clear(); }
+  bool IsAnnouncedAt(const std::string& server_id, const base::Url& url) const;
   /// Logs that the address of server `sought` led to the server named `leads_to`. Returns false if
-  /// nothing was logged, because it was before or the server is not known here.
+  /// nothing was logged: it was before, the server is not known here, or that is its successor.
   bool TellMisled(const std::string& sought, const std::string& leads_to);
   /// Gossip has announced a server at the address of a configured route. That route is dialled
   /// anyway, but may have led to another server.

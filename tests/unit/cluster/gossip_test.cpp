@@ -231,6 +231,18 @@ TEST(Gossip, SoItDoesWhereTheAddressIsThatOfARoute) {
                             "set cluster_advertise on C"});
 }
 
+// A seed that was frozen accepts the connections of a dead server together with its successor's.
+TEST(Gossip, AboutADeadServerDoesNotHideItsSuccessor) {
+  Script a(Plain());
+  AcceptFrom(a, 1, "B");
+  for (const char* const id : {"D", "C"})
+    a.Hear(1, InfoOf(id, R"("ip":"nats-route://127.0.0.1:21103/","gossip_mode":1)"));
+  a.Dialed(2);
+  a.Take();
+  a.Hear(2, InfoOf("D", R"("compression":"off")"));
+  EXPECT_EQ(a.TakeActions().at(0), "#2 > INFO off gossip=1");
+}
+
 // Another server than the one that we were told of joins by its own routes, or not at all.
 TEST(Gossip, IsOfAServerNotOfItsAddress) {
   Script a(Plain());
