@@ -102,6 +102,8 @@ constexpr auto kAnswerExcuses = std::to_array<AnswerExcuse>({
     {10012, Cause::kDiskErrors},
     {10049, Cause::kFullDisk},
     {10049, Cause::kDiskErrors},
+    // "a stream's files cannot be read at the start: ... the API returns 10194"
+    {10194, Cause::kDiskErrors},
     // "the deletion of a stream cannot be synced: it gets error 10050"
     {10050, Cause::kDiskErrors},
     // "a read fails: ... a get returns error 10051, a direct get status 500"
