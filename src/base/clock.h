@@ -20,6 +20,13 @@ inline int64_t UnixNanoseconds() {
   return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
 }
 
+/// Nanoseconds since the machine started, with the time for which it was suspended.
+inline uint64_t BootNanoseconds() {
+  timespec now{};
+  clock_gettime(CLOCK_BOOTTIME, &now);
+  return static_cast<uint64_t>(now.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(now.tv_nsec);
+}
+
 /// CPU time that all threads of the process have used, in nanoseconds. A system call.
 inline uint64_t ProcessCpuNanoseconds() {
   timespec used{};

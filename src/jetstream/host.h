@@ -91,6 +91,8 @@ class Host {
   virtual void Report(base::LogLevel level, const std::string& line) = 0;
   /// Nanoseconds since 1970.
   virtual int64_t Now() = 0;
+  /// Unlike Now() it does not jump, and unlike the clock of the timers it counts a freeze.
+  virtual uint64_t SteadyMs() = 0;
   /// Of the whole process.
   virtual const base::MemoryGuard& Memory() {
     static const base::MemoryGuard kUnlimited;

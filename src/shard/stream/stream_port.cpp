@@ -559,4 +559,6 @@ void StreamPort::AwaitClusters(subject::AccountId account, const std::function<v
 
 int64_t StreamPort::Now() { return base::UnixNanoseconds(); }
 
+uint64_t StreamPort::SteadyMs() { return base::BootNanoseconds() / 1'000'000; }
+
 }  // namespace martlet::shard

@@ -151,6 +151,7 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void Resume(const jetstream::Sender& sender) override;
   void Report(base::LogLevel level, const std::string& line) override;
   int64_t Now() override;
+  uint64_t SteadyMs() override;
   void WakeFromThread() override { requests_.WakeLoop(); }
   bool SendFrame(uint64_t server, std::string_view frame) override;
   void SetConnected(uint64_t server, bool is_connected) override;

@@ -214,6 +214,7 @@ class World {
       ++world.calls;
       return world.now_ns - world.set_back_ns;
     }
+    uint64_t SteadyMs() override { return static_cast<uint64_t>(world.now_ns / kMillisecondNs); }
 
     World& world;
     std::optional<store::DelayedDisk> disk;

@@ -96,7 +96,7 @@ class RequestRouter {
     std::string stream = {};        // in `recent_`: its leader answers, if it exists
     bool is_in_doubt = false;       // though it is this server's own
     bool may_lack_receipt = false;  // from the leader of its stream
-    uint64_t heard_wall_ms = 0;     // in `recent_`
+    uint64_t heard_at = 0;          // in `recent_`; see Host::SteadyMs()
     uint64_t fence = 0;             // see AwaitsOwnCopy()
     bool is_held_back = false;      // see StalledRoutes
   };
@@ -108,8 +108,6 @@ class RequestRouter {
   };
 
   static uint64_t RequestKey(const Account& account, const Incoming& message);
-  /// The clock of the timers leaves out a freeze.
-  uint64_t WallMs() const;
   /// Whether the meta leader decides about it.
   bool IsForMeta(const Account& account, const RequestTarget& target) const;
   /// Whether only the ledger knows if it had an answer, which may be from either kind of leader.

@@ -8,14 +8,10 @@
 
 namespace martlet::jetstream {
 
-uint64_t RequestRouter::WallMs() const {
-  return static_cast<uint64_t>(cluster_.engine().host.Now() / kMillisecondNs);
-}
-
 void RequestRouter::Remember(const Account& account, const Incoming& message) {
   const uint64_t now = cluster_.engine().timers.now();
   recent_.push_back({CopyOf(account, message), now + MetaRequests::kRememberedMs, true});
-  recent_.back().heard_wall_ms = WallMs();
+  recent_.back().heard_at = cluster_.engine().host.SteadyMs();
   if (const RequestTarget target = TargetOf(message);
       target.scope == Scope::kStream && account.enabled()) {
     recent_.back().stream = target.name;
@@ -51,7 +47,7 @@ void RequestRouter::ForgetRecent(uint64_t up_to) {
 
 bool RequestRouter::WasAway() const {
   const uint64_t now = cluster_.engine().timers.now();
-  return WallMs() >= away_from_ || now < was_away_until_;
+  return cluster_.engine().host.SteadyMs() >= away_from_ || now < was_away_until_;
 }
 
 bool RequestRouter::TakeInherited(const Account& account, const RequestTarget& target,
@@ -92,7 +88,8 @@ void RequestRouter::FollowMetaTerm() {
     } else if (!TakeInherited(*account, target, message) && is_sure) {
       kept.until = now + kKeepMs;
       // The note of a leader that was just elected lists only what it still remembered itself.
-      const bool is_old = WallMs() >= kept.heard_wall_ms + MetaRequests::kRememberedMs;
+      const bool is_old =
+          cluster_.engine().host.SteadyMs() >= kept.heard_at + MetaRequests::kRememberedMs;
       kept.request.is_new_to_meta = !WasAway() && !is_old && !IsAnswered(*account, message);
       kept.is_own = !needs_receipt && kept.request.is_new_to_meta;
       Keep(std::move(kept));
@@ -165,10 +162,11 @@ void RequestRouter::AwaitMetaLeader(uint64_t key, std::function<void(Strand&)> r
 void RequestRouter::Tick() {
   const uint64_t now = cluster_.engine().timers.now();
   RequestLedger& ledger = cluster_.receipts().ledger();
-  if (WallMs() >= away_from_) was_away_until_ = now + 2 * MetaRequests::kRememberedMs;
-  if (cluster_.shared_meta().view().is_current) away_from_ = WallMs() + MetaRequests::kRememberedMs;
-  changes_.Expire(now);
   Host& host = cluster_.engine().host;
+  const uint64_t steady = host.SteadyMs();
+  if (steady >= away_from_) was_away_until_ = now + 2 * MetaRequests::kRememberedMs;
+  if (cluster_.shared_meta().view().is_current) away_from_ = steady + MetaRequests::kRememberedMs;
+  changes_.Expire(now);
   stalled_.Forget([&](uint64_t fence) { return host.HasPassed(fence); });
   if (cluster_.servers().HasSilentRoute())
     stalled_.OnSilence(now, [&] { return host.FenceRoutes(); });

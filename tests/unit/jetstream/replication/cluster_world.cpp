@@ -168,7 +168,7 @@ void ClusterWorld::Server::Report(const std::string& line) {
 // The clocks of the servers differ.
 int64_t ClusterWorld::Server::Now() {
   return int64_t{1'800'000'000} * kSecondNs +
-         static_cast<int64_t>(world_.now_ + 30 * index_) * kMillisecondNs;
+         static_cast<int64_t>(world_.now_ + 30 * index_ + clock_ahead_ms) * kMillisecondNs;
 }
 
 bool ClusterWorld::Server::SendFrame(uint64_t server, unsigned shard, std::string_view frame) {

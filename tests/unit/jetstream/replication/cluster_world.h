@@ -83,6 +83,7 @@ class ClusterWorld {
       server_.Report(line);
     }
     int64_t Now() override { return server_.Now(); }
+    uint64_t SteadyMs() override { return server_.world_.now_; }
     std::string NewId() override { return std::to_string(server_.world_.random.Next()); }
     bool SendFrame(uint64_t server, std::string_view frame) override {
       return server_.SendFrame(server, index_, frame);
@@ -131,6 +132,7 @@ class ClusterWorld {
     base::MemoryGuard memory;
     ServerId id = 0;
     uint64_t reported_sync_us = 0;
+    uint64_t clock_ahead_ms = 0;
     unsigned shard_count = 1;           // from the next start on
     bool joins = true;                  // false: it starts as a single server
     uint64_t lacks_interest_until = 0;  // it has not heard of the clients' inboxes

@@ -561,6 +561,25 @@ TEST(Receipts, ACopyForANewAccountGetsOneAnswerAtEachMomentOfAMetaStepDown) {
   }
 }
 
+TEST(Receipts, AClockThatJumpsPutsNoRequestInDoubtAtAMetaStepDown) {
+  for (uint64_t ms = 0; ms < 12; ++ms) {
+    ReceiptWorld world(1);
+    const size_t leader = world.Leader(true);
+    const size_t next = (leader + 1) % 3;
+    world.servers[next].clock_ahead_ms = 5000;
+    world.Pass(1000);
+    world.Request(
+        leader, "$JS.API.META.LEADER.STEPDOWN",
+        R"({"placement":{"preferred":")" + world.servers[next].name + R"("}})", {}, 1000,
+        [](const auto&) {}, ClusterWorld::kSystemAccount);
+    world.Pass(ms);
+    const Codes& codes = world.Send(leader, "STREAM.DELETE.S");
+    world.Pass(5000);
+    EXPECT_EQ(world.Leader(true), next);
+    EXPECT_EQ(codes, Codes{0}) << ms;
+  }
+}
+
 TEST(Receipts, ASystemRequestThatWaitsOnTheNextLeaderIsNotPerformedAgain) {
   for (const bool is_planned : {true, false}) {
     ReceiptWorld world(1);
