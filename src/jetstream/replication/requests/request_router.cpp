@@ -160,7 +160,10 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
     return nullptr;
   }
   Strand* const strand = RouteFirstCopy(account, target, message, sender, expects_receipt);
-  if (expects_receipt && target.scope == Scope::kStream && !receipts.ledger().IsWatched(key))
+  // The meta leader would take over a request that is still in its own queue.
+  const bool is_queued_for_meta = strand != nullptr && IsForMeta(account, target);
+  if (expects_receipt && target.scope == Scope::kStream && !is_queued_for_meta &&
+      !receipts.ledger().IsWatched(key))
     Watch(account, target, RequestLedger::kAnyLeader, message);
   return strand;
 }
@@ -229,6 +232,8 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
 void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
   const RequestTarget target = TargetOf(message);
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
+  // The meta leader may have said "not found" meanwhile, and the name may be in use again.
+  if (is_for_stream && context.stream == nullptr && IsAnswered(account, message)) return;
   // A request is on the wrong shard if it was queued before the server joined its cluster.
   if (is_for_stream ? context.stream == nullptr
                     : ShardOf(account.name(), target) != context.engine.shard) {
