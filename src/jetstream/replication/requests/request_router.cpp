@@ -232,8 +232,10 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
 void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
   const RequestTarget target = TargetOf(message);
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
-  // The meta leader may have said "not found" meanwhile, and the name may be in use again.
-  if (is_for_stream && context.stream == nullptr && IsAnswered(account, message)) return;
+  // If the stream was deleted while it waited for this turn, another server may have answered.
+  if (is_for_stream && IsAnswered(account, message) &&
+      changes_.WasDeleted({account.name(), target.name}))
+    return;
   // A request is on the wrong shard if it was queued before the server joined its cluster.
   if (is_for_stream ? context.stream == nullptr
                     : ShardOf(account.name(), target) != context.engine.shard) {

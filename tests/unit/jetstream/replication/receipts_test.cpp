@@ -561,6 +561,25 @@ TEST(Receipts, ACopyForANewAccountGetsOneAnswerAtEachMomentOfAMetaStepDown) {
   }
 }
 
+TEST(Receipts, ALeaderThatWasHeldUpRepeatsNoAnswerAboutItsDeletedStream) {
+  for (const uint64_t purge_after_ms : {0, 50}) {
+    ReceiptWorld world(1);
+    while (world.Leader(false) == world.Leader(true)) world.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S");
+    const size_t meta = world.Leader(true);
+    world.servers[world.Leader(false)].Find("S")->strand().Post(
+        [](Strand& turn) { turn.engine.Await(2500, [] { return false; }); });
+    world.Pass(10);
+    world.Send(meta, "STREAM.DELETE.S");
+    world.Pass(purge_after_ms);
+    const Codes& codes = world.Send(meta, "STREAM.PURGE.S");
+    world.Pass(1500);
+    world.Send(meta, "STREAM.CREATE.S", R"({"name":"S","num_replicas":3})");
+    world.Pass(5000);
+    // The first is in doubt until the name returns.
+    EXPECT_EQ(codes, Codes{purge_after_ms == 0 ? 10008U : 10059U});
+  }
+}
+
 TEST(Receipts, AClockThatJumpsPutsNoRequestInDoubtAtAMetaStepDown) {
   for (uint64_t ms = 0; ms < 12; ++ms) {
     ReceiptWorld world(1);
