@@ -173,7 +173,8 @@ bool CopyReceiver::Take(note::Copy copy) {
   head.revision = replica_.store().head().revision;
   head.meta_group = replica_.store().head().meta_group;
   head.damaged = false;
-  if (!target.Complete(*std::move(copy.rest), copy.ranges)) return replica_.files.NoteDisk(false);
+  if (!target.Complete(*std::move(copy.rest), std::move(copy.ranges)))
+    return replica_.files.NoteDisk(false);
   if (copying_->draft) {
     if ((copy.index == position.index && !target.has_expected_totals()) ||
         !replica_.damage.InstallDraft(copying_->draft))

@@ -499,7 +499,13 @@ bool ReplicaStore::AddCopied(std::string_view messages) {
   return is_valid;
 }
 
-bool ReplicaStore::Complete(StreamRecord rest, const std::vector<uint64_t>& ranges) {
+bool ReplicaStore::Complete(StreamRecord rest, std::vector<uint64_t> ranges) {
+  // An earlier piece may be from a leader that had applied more. No entry could bring those
+  // messages back, since a log takes them only at its end.
+  const uint64_t last =
+      std::max(rest.replica.value().totals.last_sequence, ranges.empty() ? 0 : ranges.back());
+  if (last < log_->state().last_sequence)
+    ranges.insert(ranges.end(), {last + 1, log_->state().last_sequence});
   if (!RemoveOutside(ranges, /*writes=*/false)) return false;
   rest.config.storage = config_.storage;
   if (rest.offload && rest.offload->store == 0)

@@ -133,7 +133,7 @@ class ReplicaStore final : private EntryReader {
   /// For a copy of the leader's state: messages, and at last all else. The first returns false if
   /// they are malformed.
   bool AddCopied(std::string_view messages);
-  bool Complete(StreamRecord rest, const std::vector<uint64_t>& ranges);
+  bool Complete(StreamRecord rest, std::vector<uint64_t> ranges);
   /// During a copy: removes what later entries have removed.
   void KeepOnly(const std::vector<uint64_t>& ranges);
   /// The ranges of the messages that exist. One range covers all before `from`, and one all behind

@@ -94,6 +94,20 @@ TEST_F(Scenario, AServerThatStopsWaitsForTheCopyThatItsMajorityNeeds) {
   EXPECT_EQ(acknowledged, 200);
 }
 
+TEST_F(Scenario, TheEndOfACopyKeepsWhatALeaderThatHadAppliedMoreHasSent) {
+  Create(R"("num_replicas":3,"storage":"memory")");
+  for (int i = 0; i < 2; ++i) Publish("old");
+  world_.Pass(1000);
+  ReplicaStore& store = Follower().Find("S")->store();
+  Follower().Find("S")->strand().Post([&](Strand&) {
+    EntryWriter piece;
+    piece.Add(op::Append{{3, store.log()->state().last_time_ns, "s.a", "", "new"}});
+    EXPECT_TRUE(store.AddCopied(piece.Take()) && store.Complete(store.Record(), {2, 2}));
+  });
+  world_.Pass(1);
+  EXPECT_EQ(store.Ranges(), (std::vector<uint64_t>{2, 3}));
+}
+
 // The size of the only message to copy. A small one comes with the last piece, which does the
 // removal. For a large one the member makes room first.
 class InterruptedCopy : public Scenario, public testing::WithParamInterface<size_t> {};
