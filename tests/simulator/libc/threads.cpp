@@ -70,6 +70,7 @@ WRAP(sched_yield, int) { return ::usleep(0); }
 WRAP(pause, int) { return Wait(nullptr); }
 
 WRAP(pthread_create, int, Thread** thread, const void*, void* (*run)(void*), void* argument) {
+  const KernelScope kernel;  // the record of a thread is never freed
   *thread = StartThread(&Process::Current(), [=] { run(argument); });
   return 0;
 }
