@@ -229,13 +229,18 @@ Strand* RequestRouter::RouteFirstCopy(Account& account, const RequestTarget& tar
   return nullptr;
 }
 
+bool RequestRouter::HasDeletedStream(const Context& turn) const {
+  if (!changes_.WasDeleted({turn.account_name, turn.name})) return false;
+  const auto assignment = cluster_.state().Find({turn.account_name, turn.name});
+  return assignment == nullptr || turn.stream == nullptr ||
+         (turn.member != nullptr && ReplicaOf(turn)->group().id() != assignment->group);
+}
+
 void RequestRouter::Perform(Account& account, Context& context, const Incoming& message) {
   const RequestTarget target = TargetOf(message);
   const bool is_for_stream = target.scope == Scope::kStream && context.name == target.name;
   // If the stream was deleted while it waited for this turn, another server may have answered.
-  if (is_for_stream && IsAnswered(account, message) &&
-      changes_.WasDeleted({account.name(), target.name}))
-    return;
+  if (is_for_stream && HasDeletedStream(context) && IsAnswered(account, message)) return;
   // A request is on the wrong shard if it was queued before the server joined its cluster.
   if (is_for_stream ? context.stream == nullptr
                     : ShardOf(account.name(), target) != context.engine.shard) {

@@ -144,6 +144,8 @@ class RequestRouter {
   void ForgetRecent(uint64_t up_to);
   void Watch(const Account& account, const RequestTarget& target, ServerId leader,
              const Incoming& message, uint64_t wait_ms = 0);
+  /// Whether its name was deleted lately, and it does not lead a new stream of that name.
+  bool HasDeletedStream(const Context& turn) const;
   bool IsForDeletedStream(const note::Request& request) const;
   bool IsOrphan(const RequestLedger::Watched& watched) const;
   /// Whether it may be the late copy of a creation, from before a deletion or an update.
