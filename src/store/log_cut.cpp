@@ -21,7 +21,10 @@ bool KeepRowOfLostEnd(BlockFiles& files, const std::vector<uint64_t>& blocks, ui
   const uint64_t block = std::prev(behind)->first;
   std::string text;
   if (std::ranges::binary_search(blocks, block) && !files.Load(block, text)) return false;
-  const auto is_cut = [&](std::string_view record) { return ReadRecord(record).sequence > last; };
+  const auto is_cut = [&](std::string_view record) {
+    // That mark has a count in the place of the sequence.
+    return ReadMark(record) != Mark::kPacked && ReadRecord(record).sequence > last;
+  };
   return std::ranges::any_of(FindRecords(text, files.seed()), is_cut) ||
          files.inventory().Lower(block, last);
 }

@@ -392,6 +392,22 @@ TEST(Compression, TornMarksBehindACompressedBlockCostAReplicaNoSequences) {
   ExpectOrders(*log, {1, 2});
 }
 
+TEST(Compression, AReplicaThatCutsACompressedBlockNoticesItsLostEnd) {
+  SimulatedDisk disk(1);
+  {
+    const auto log = kCompressedLog.Open(disk, kEncodedBlockBytes / 16);
+    AppendOrders(*log, 60);
+    ReclaimAll(*log);
+  }
+  disk.Truncate(disk.Files().front(), RecordBytes({}, {}, {}));
+  BlockFiles files(disk, "d", 7);
+  ASSERT_TRUE(CutLog(files, 2));
+  LoadReport report;
+  kCompressedLog.Open(disk, kEncodedBlockBytes / 16, &report);
+  EXPECT_TRUE(report.has_lost_inside);
+  EXPECT_EQ(report.lost, (std::vector<uint64_t>{1, 2}));
+}
+
 TEST(Encryption, AConversionHidesDamagedBytesAndKeepsTheLoss) {
   SimulatedDisk disk(1);
   {
