@@ -500,6 +500,7 @@ std::vector<bool> FileDisk::SyncEach(const std::vector<File*>& files) {
 
 void FileDisk::StartSync(std::vector<std::string> paths) {
   unsynced_ = std::move(paths);
+  steps_left_ = 2 * unsynced_.size();
   (void)base::StartThread(syncer_, [this] { SyncFiles(); });  // or FinishSync() does the work
 }
 
@@ -515,12 +516,25 @@ void FileDisk::SyncFiles() {
         sync_error_path_ = path;
       }
       root_->descriptors.Close(std::move(fd));
+      const std::lock_guard lock(steps_mutex_);
+      --steps_left_;
+      stepped_.notify_all();
     }
   }
   unsynced_.clear();
 }
 
 bool FileDisk::FinishSync() {
+  // One call for each step, because a call that takes long counts as a disk that hangs.
+  for (bool is_done = !syncer_.joinable(); !is_done;) {
+    io_->Call([&] {
+      std::unique_lock lock(steps_mutex_);
+      if (const size_t left = steps_left_; left > 0)
+        stepped_.wait(lock, [&] { return steps_left_ < left; });
+      is_done = steps_left_ == 0;
+      return 0;
+    });
+  }
   if (syncer_.joinable() || !unsynced_.empty()) {
     io_->Call([&] {
       syncer_.joinable() ? syncer_.join() : SyncFiles();

@@ -1,9 +1,11 @@
 // The directory of JetStream's files.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -117,6 +119,9 @@ class FileDisk final : public Disk {
   std::vector<std::string> unsynced_;
   int sync_error_ = 0;
   std::string sync_error_path_;
+  std::mutex steps_mutex_;
+  std::condition_variable stepped_;
+  size_t steps_left_ = 0;  // of `syncer_`, which begins and then awaits the writes of each file
 };
 
 }  // namespace martlet::store
