@@ -288,7 +288,7 @@ def test_a_copy_of_unknown_origin_does_not_pass_a_rule(node, device, rule):
         store_unmarked(near, "a", f"t.{name}", {"Nmqtt-Pub": "1"})
         assert here.message().topic == f"t/{name}"
     assert there.message().topic == "t/open"
-    assert rule == "deny_exports" or "they name no origin" in hub.log()
+    wait_for(lambda: rule == "deny_exports" or "they name no origin" in hub.log(), "the reason is logged")
 
 
 def test_a_copy_names_its_side_unless_that_exceeds_max_payload(node, device):
