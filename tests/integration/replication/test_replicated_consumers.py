@@ -1,7 +1,7 @@
 """Consumers keep their positions when the leader of their stream changes."""
 import pytest
 
-from harness import expect_delivery, wait_for
+from harness import PATIENCE_SECONDS, expect_delivery, wait_for
 from roaming_client import HOUR_NS, SECOND_NS, error_code
 
 EACH_CHANGE = pytest.mark.parametrize("change", ["step_down", "kill_leader"])
@@ -207,6 +207,19 @@ def test_a_balancer_moves_one_consumer_after_another(three):
     for name, target in zip(names, [first, first, second, first, second, second], strict=True):
         assert app.change("CONSUMER.LEADER.STEPDOWN.S." + name, placement={"preferred": target.name})["success"]
     wait_for(lambda: three.leader("S") is second, "the last request has its effect")
+
+
+def test_a_request_for_the_present_leader_ends_a_move_that_has_not_begun(three):
+    app = three.app
+    app.add_stream("S")
+    app.add_consumer("S", "c")
+    for _ in range(10):
+        leader, other = three.leader("S"), three.followers("S")[0]
+        queues = [app.send("$JS.API.CONSUMER.LEADER.STEPDOWN.S.c", {"placement": {"preferred": one.name}})
+                  for one in (other, leader)]
+        assert all(app.take(queue, PATIENCE_SECONDS).json()["success"] for queue in queues)
+        app.put("S.a")
+        wait_for(lambda own=leader: three.leader("S") is own, "the last request has its effect", seconds=10)
 
 
 def test_a_consumer_that_asks_for_one_replica_shows_no_peers_and_survives(three):

@@ -60,6 +60,12 @@ bool Succession::HandOver(ServerId to) {
   return true;
 }
 
+void Succession::CancelHandOver() {
+  replica_.outgoing.CancelUnlessTo(cluster_.self());
+  hands_over_to_.reset();
+  replica_.Poke();
+}
+
 void Succession::AwaitSuccessor(ServerId server) {
   constexpr uint64_t kTimeoutMs = 1000;
   const auto assignment = cluster_.state().Find(replica_.key());

@@ -39,6 +39,8 @@ class Succession : private ReplicaPart {
   bool rebalances() const;
   /// For that, once the group has its members.
   void ReturnTo(ServerId first_peer);
+  /// A later request wants this leader. One that has to go begins again by itself.
+  void CancelHandOver();
   /// An operator has chosen the leader, which holds until the first peer starts again.
   void StayPut();
 
