@@ -3,20 +3,23 @@
 
     bench/streams/stream_offload.py size [--gigabytes 20]    disk, memory and start; needs root for a memory limit
     bench/streams/stream_offload.py speed [--replicas 3]     replays, and the latency of a publisher beside them
+    bench/streams/stream_offload.py loss [--gigabytes 20]    three disks of 1 GiB are lost; needs root to mount them
 
 It starts MinIO (tools/install-minio), which shares the CPUs and the disk of TMPDIR, unless --bucket names another.
 """
 import argparse
 import contextlib
+import ctypes
 import json
 import multiprocessing
 import os
 import pathlib
 import statistics
+import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from delayed_relay import delayed
@@ -142,9 +145,48 @@ def measure_size(args: argparse.Namespace, block: str, stack: contextlib.ExitSta
     print_medians([[figures]])
 
 
+@contextlib.contextmanager
+def cluster_on_small_disks(program: str, block: str) -> Iterator[list[Server]]:
+    with contextlib.ExitStack() as stack:
+        disks = [stack.enter_context(tempfile.TemporaryDirectory()) for _ in range(3)]
+        for disk in disks:
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g", "tmpfs", disk], check=True)
+            stack.callback(subprocess.run, ["umount", disk], check=True)
+        yield stack.enter_context(cluster([program], "key: secret, " + block, stores=disks))
+
+
+def store_of(server: Server) -> pathlib.Path:
+    return pathlib.Path(pathlib.Path(server.config_path).read_text().split('store_dir: "')[1].split('"')[0])
+
+
+def measure_loss(args: argparse.Namespace, block: str, _: contextlib.ExitStack) -> None:
+    with cluster_on_small_disks(args.server, block) as servers:
+        leader, began = create(servers, metadata=OFFLOADS), time.monotonic()
+        while wait_for_local(leader, 400 * MB)["state"]["bytes"] < args.gigabytes * 1000 * MB:
+            add(leader, 100 * MB // args.size // BATCH * BATCH, args.size)
+        info = Client(servers).insist("$JS.API.STREAM.INFO.L", until=lambda info: (
+            info["martlet_offload"]["local_bytes"] < 20 * info["state"]["messages"]))
+        figures = {"offloaded MB a second": args.gigabytes * 1000 / (time.monotonic() - began),
+                   "objects": info["martlet_offload"]["objects"]}
+        time.sleep(15)  # for the last upload
+        figures["files of blocks on a disk"] = len(list(store_of(leader).glob("martlet/streams/*/*.log")))
+        for server in servers:
+            server.kill()
+    with cluster_on_small_disks(args.server, block) as servers:
+        began = time.monotonic()
+        subprocess.run([pathlib.Path(args.server).with_name("martlet"), "-s", f"127.0.0.1:{servers[0].port}", "offload",
+                        "attach", "-c", servers[0].config_path, info["martlet_offload"]["folder"]], check=True)
+        figures["attach, s"] = time.monotonic() - began
+        leader, messages = servers[Client(servers).leader("L")], info["state"]["messages"]
+        figures["lost messages"] = messages - state(leader)["messages"]
+        figures |= replay(leader, state(leader)["messages"])
+    print_header("", "offloaded")
+    print_medians([[figures]])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["size", "speed"])
+    parser.add_argument("what", choices=["size", "speed", "loss"])
     parser.add_argument("--server", default="build/martlet-server")
     parser.add_argument("--bucket", help="the directory for MinIO's files")
     parser.add_argument("--gigabytes", type=float, default=20)
@@ -152,13 +194,17 @@ def main() -> None:
     parser.add_argument("--replicas", type=int, choices=[1, 3], default=1)
     parser.add_argument("--rounds", type=int, default=3)
     args = parser.parse_args()
+    if args.what == "loss":
+        assert ctypes.CDLL(None).unshare(0x20000) == 0, "a mount namespace needs root"
+        subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     os.environ.update(AWS_ACCESS_KEY_ID=KEY, AWS_SECRET_ACCESS_KEY=SECRET, AWS_SESSION_TOKEN="", no_proxy="*")
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=args.bucket)))
-        url = stack.enter_context(running_minio(folder, "chrt", "--idle", "0"))  # it stands for another machine
+        # It stands for another machine, where times are compared.
+        url = stack.enter_context(running_minio(folder, *([] if args.what == "loss" else ["chrt", "--idle", "0"])))
         port = stack.enter_context(delayed(int(url.rpartition(":")[2]), 0.03))
         block = f'offload {{url: "s3://streams", endpoint: "http://127.0.0.1:{port}"}}'
-        (measure_size if args.what == "size" else measure_speed)(args, block, stack)
+        {"size": measure_size, "speed": measure_speed, "loss": measure_loss}[args.what](args, block, stack)
 
 
 if __name__ == "__main__":

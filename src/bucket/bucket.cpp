@@ -40,16 +40,18 @@ absl::StatusOr<std::unique_ptr<Bucket>> Open(const OffloadOptions& options,
 absl::Status Probe(const OffloadOptions& options, const std::string& folder) {
   const Cancelled never = false;
   const auto opened = Open(options, never);
-  if (!opened.ok()) return opened.status();
-  Bucket& bucket = **opened;
+  return opened.ok() ? (*opened)->Probe(folder) : opened.status();
+}
+
+absl::Status Bucket::Probe(const std::string& folder) {
   const std::string name = folder + "/probe";
   std::vector<std::string> names;
-  absl::Status status = bucket.PutVerified(name, {&name, 1});
+  absl::Status status = PutVerified(name, {&name, 1});
   if (absl::IsUnavailable(status)) return status;
-  if (status.ok()) status = bucket.List(folder, "", names);
+  if (status.ok()) status = List(folder, "", names);
   if (status.ok() && names.empty())
     status = absl::FailedPreconditionError("a new object is missing in the list");
-  status.Update(bucket.Delete(name));
+  status.Update(Delete(name));
   return status;
 }
 

@@ -6,6 +6,9 @@
 #include <string_view>
 #include <utility>
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/system_ca.h"
@@ -72,6 +75,7 @@ class CurlSession::Transfer {
   const void* handle() const { return easy_; }
   uint64_t moved_at_ns() const { return moved_at_ns_; }
   absl::StatusOr<int64_t> Outcome(CURLcode result) const;
+  const std::string& etag() const { return etag_; }
 
  private:
   static size_t Read(char* into, size_t, size_t bytes, void* self) {
@@ -90,12 +94,21 @@ class CurlSession::Transfer {
     own.moved_at_ns_ = base::MonotonicNanoseconds();
     return bytes;
   }
+  static size_t TakeHeader(char* from, size_t, size_t bytes, void* self) {
+    constexpr absl::string_view kName = "etag:";
+    const absl::string_view line(from, bytes);
+    if (absl::StartsWithIgnoreCase(line, kName))
+      static_cast<Transfer*>(self)->etag_ =
+          std::string(absl::StripAsciiWhitespace(line.substr(kName.size())));
+    return bytes;
+  }
 
   void* const multi_;
   void* const easy_ = Curl().easy_init();
   const HttpRequest& request_;
   std::string& response_;
   curl_slist* headers_ = nullptr;
+  std::string etag_;
   std::string_view unsent_;
   size_t next_part_ = 0;
   uint64_t moved_at_ns_ = base::MonotonicNanoseconds();
@@ -131,9 +144,10 @@ absl::StatusOr<int64_t> CurlSession::Send(const HttpRequest& request, std::strin
   std::optional<Transfer> second;
   for (int count = 0; !cancelled_ && Curl().multi_perform(multi_, &count) == CURLM_OK;) {
     if (const CURLMsg* const end = Curl().multi_info_read(multi_, &count)) {
-      if (!second || end->easy_handle == first.handle()) return first.Outcome(end->data.result);
-      response.swap(second_response);
-      return second->Outcome(end->data.result);
+      const Transfer& ended = second && end->easy_handle != first.handle() ? *second : first;
+      if (&ended != &first) response.swap(second_response);
+      etag_ = ended.etag();
+      return ended.Outcome(end->data.result);
     }
     if (request.may_be_doubled && !second &&
         base::MonotonicNanoseconds() - first.moved_at_ns() >= kStallNs)
@@ -174,6 +188,8 @@ CurlSession::Transfer::Transfer(const CurlSession& session, const HttpRequest& r
   set(CURLOPT_BUFFERSIZE, kBufferBytes);
   set(CURLOPT_WRITEFUNCTION, &Transfer::Write);
   set(CURLOPT_WRITEDATA, this);
+  set(CURLOPT_HEADERFUNCTION, &Transfer::TakeHeader);
+  set(CURLOPT_HEADERDATA, this);
   if (!request.body.empty()) {
     curl_off_t bytes = 0;
     for (const std::string& part : request.body) bytes += std::ssize(part);

@@ -44,6 +44,8 @@ class CurlSession {
 
   /// Returns the HTTP status. After kUnavailable another attempt may succeed.
   absl::StatusOr<int64_t> Send(const HttpRequest& request, std::string& response);
+  /// Of the last response, or empty.
+  const std::string& etag() const { return etag_; }
   /// For a value in a query.
   std::string Escape(const std::string& text);
 
@@ -53,6 +55,7 @@ class CurlSession {
   const std::string ca_file_;
   const Cancelled& cancelled_;
   void* const multi_;
+  std::string etag_;
 };
 
 }  // namespace martlet::bucket

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <thread>
@@ -56,10 +57,7 @@ class S3Bucket final : public Bucket {
   }
 
   absl::Status Put(const std::string& name, std::span<const std::string> parts) override {
-    std::string response;
-    HttpRequest request = {"PUT", UrlOf(name), encryption_headers_, parts};
-    request.headers.push_back(ChecksumHeader(parts));
-    return Request(std::move(request), response);
+    return PutIf({}, name, parts);
   }
 
   absl::Status Get(const std::string& name, uint64_t offset, size_t bytes,
@@ -86,10 +84,61 @@ class S3Bucket final : public Bucket {
 
   absl::Status List(const std::string& folder, const std::string& prefix,
                     std::vector<std::string>& out) override {
+    return ListBelow(prefix_ + folder + "/", prefix, "", out);
+  }
+
+  absl::Status ListFolders(std::vector<std::string>& out) override {
+    std::vector<std::string> keys;
+    absl::Status status = ListBelow(prefix_, "", "delimiter=%2F&", keys);
+    std::set<std::string> folders;
+    for (const std::string& key : keys) {
+      if (const size_t end = key.find('/'); end != key.npos) folders.insert(key.substr(0, end));
+    }
+    out.assign(folders.begin(), folders.end());
+    return status;
+  }
+
+  absl::Status GetVersioned(const std::string& name, VersionedText& out) override {
+    absl::Status status = Request({"GET", UrlOf(name), {}, {}, kVersionedBytesMax}, out.text);
+    const std::string& etag = session_.etag();
+    const bool is_usable =
+        !etag.empty() && std::ranges::all_of(etag, [](char c) { return c > ' ' && c <= '~'; });
+    out.version = is_usable ? etag : kNoVersion;
+    if (!absl::IsNotFound(status)) return status;
+    out = {};
+    return absl::OkStatus();
+  }
+
+  absl::Status Swap(const std::string& name, const std::optional<std::string>& version,
+                    const std::string& text) override {
+    if (version == kNoVersion) return absl::UnimplementedError("the service sends no ETag");
+    const std::string condition = !version           ? ""
+                                  : version->empty() ? "if-none-match: *"
+                                                     : "if-match: " + *version;
+    const absl::Status status = PutIf(condition, name, {&text, 1});
+    return absl::IsNotFound(status) ? absl::AbortedError(status.message()) : status;
+  }
+
+ private:
+  static constexpr size_t kSmallBytes = size_t{512} << 10;
+  static constexpr const char* kNoVersion = " ";
+
+  absl::Status PutIf(const std::string& condition, const std::string& name,
+                     std::span<const std::string> parts) {
+    std::string response;
+    HttpRequest request = {"PUT", UrlOf(name), encryption_headers_, parts};
+    request.headers.push_back(ChecksumHeader(parts));
+    if (!condition.empty()) request.headers.push_back(condition);
+    return Request(std::move(request), response);
+  }
+
+  // The members of the query are in the order that the signature needs.
+  absl::Status ListBelow(const std::string& path, const std::string& prefix, const char* delimiter,
+                         std::vector<std::string>& out) {
     constexpr size_t kPagesMax = 10'000;
     constexpr size_t kNameBytesMax = size_t{256} << 20;
-    const std::string path = prefix_ + folder + "/";
-    const std::string query = "list-type=2&prefix=" + session_.Escape(path + prefix);
+    const std::string query =
+        absl::StrCat(delimiter, "list-type=2&prefix=", session_.Escape(path + prefix));
     std::string response;
     std::string token;
     out.clear();
@@ -109,9 +158,6 @@ class S3Bucket final : public Bucket {
     return absl::FailedPreconditionError("the list of " + url_ + path +
                                          " is malformed or too long");
   }
-
- private:
-  static constexpr size_t kSmallBytes = size_t{512} << 10;
 
   static bool IsSmall(const HttpRequest& request) {
     size_t bytes = 0;

@@ -73,6 +73,13 @@ std::optional<ListPage> ParseListPage(std::string_view xml) {
   if (xml.find("</ListBucketResult>") == xml.npos ||
       (truncated != "false" && page.next_token.empty()))
     return std::nullopt;
+  constexpr std::string_view kFolder = "<CommonPrefixes>";
+  for (std::string_view rest = xml; rest.find(kFolder) != rest.npos;) {
+    rest.remove_prefix(rest.find(kFolder) + kFolder.size());
+    std::optional<std::string> folder = TakeElement(rest, "Prefix");
+    if (!folder) return std::nullopt;
+    page.keys.push_back(*std::move(folder));
+  }
   while (std::optional<std::string> key = TakeElement(xml, "Key"))
     page.keys.push_back(*std::move(key));
   return page;
@@ -84,7 +91,7 @@ absl::Status StatusOfResponse(int64_t http_status, std::string_view body,
   constexpr std::array<int64_t, 6> kTransient = {408, 429, 500, 502, 503, 504};
   constexpr auto kTransientCodes = std::to_array<std::string_view>(
       {"RequestTimeout", "SlowDown", "Throttling", "ThrottlingException", "KMSThrottlingException",
-       "IDPCommunicationError", "InvalidIdentityToken"});
+       "IDPCommunicationError", "InvalidIdentityToken", "ConditionalRequestConflict"});
   if (http_status / 100 == 2) return absl::OkStatus();
   std::string code = FirstElement(body, "Code").substr(0, kCodeBytesMax);
   std::erase_if(code, [](char c) { return !absl::ascii_isalnum(static_cast<unsigned char>(c)); });
@@ -93,6 +100,8 @@ absl::Status StatusOfResponse(int64_t http_status, std::string_view body,
   if (std::ranges::count(kTransient, http_status) > 0 ||
       std::ranges::count(kTransientCodes, code) > 0)
     return absl::UnavailableError(text);
+  if (http_status == 412) return absl::AbortedError(text);
+  if (http_status == 501) return absl::UnimplementedError(text);
   if (http_status == 416) return absl::DataLossError("the object is truncated");
   if (IsExpiry(code)) return absl::UnauthenticatedError(text);
   return code == "NoSuchKey" ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);

@@ -12,8 +12,8 @@
 namespace martlet::bucket {
 
 struct ListPage {
-  std::vector<std::string> keys;
-  std::string next_token;  // empty: it is the last page
+  std::vector<std::string> keys;  // and the common prefixes
+  std::string next_token;         // empty: it is the last page
 };
 
 /// Of ListObjectsV2. Nothing: it is malformed or cut off, which must not pass for an empty list.

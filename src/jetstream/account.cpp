@@ -279,6 +279,8 @@ ApiError Account::Adopt(Context& context, StreamDraft& draft, int64_t created_ns
     Unload(*std::exchange(stream, nullptr));
     return {10049, std::move(error), 500};
   }
+  // Only now, or that failure would remove an attached folder.
+  stream->storage().SetOffload(draft.offload());
   List(*stream);
   TellAction(*stream, "CREATED", "create");
   return {};

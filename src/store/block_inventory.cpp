@@ -9,6 +9,8 @@
 namespace martlet::store {
 namespace {
 
+constexpr uint64_t kWholeMark = 0;  // in the place of a block
+
 // A row is a mark with the block in the place of the time. Sequence 0 withdraws it.
 void AppendInventoryRow(uint64_t block, uint64_t last, uint32_t seed, std::string& out) {
   AppendMark(Mark::kReached, last, static_cast<int64_t>(block), seed, out);
@@ -27,12 +29,15 @@ bool BlockInventory::Load() {
   for (size_t at = 0; at < text.size(); at += row_bytes) {
     const std::string_view bytes = std::string_view(text).substr(at, row_bytes);
     if (CheckRecord(bytes, seed_) == 0) {
-      rows_.clear();  // it may have withdrawn any of them
+      // A power cut tears only rows on which nothing has relied yet.
+      is_whole_ &= bytes.size() < row_bytes || bytes.front() == '\0' || bytes.back() == '\0';
+      if (!is_whole_) rows_.clear();  // it may have withdrawn any of them
       bytes_ = 0;
       continue;
     }
     const StoredMessage row = ReadRecord(bytes);
     const auto block = static_cast<uint64_t>(row.time_ns);
+    is_whole_ |= block == kWholeMark && bytes_ != 0;
     if (row.sequence == 0 || row.time_ns <= 0) {
       rows_.erase(block);
     } else {
@@ -70,6 +75,12 @@ void BlockInventory::AddDurably(uint64_t block, uint64_t last) {
   synced_last_ = last;
 }
 
+void BlockInventory::MarkWhole() {
+  if (std::exchange(is_whole_, true)) return;
+  AppendInventoryRow(kWholeMark, 0, seed_, unwritten_);
+  if (Write(/*sync=*/true)) (void)disk_.SyncDirectory(directory_);  // or the next write has it
+}
+
 bool BlockInventory::Lower(uint64_t block, uint64_t last) {
   if (const auto known = rows_.find(block); known != rows_.end() && known->second > last) {
     Set(block, last);
@@ -105,6 +116,7 @@ bool BlockInventory::Write(bool sync) {
     offset = 0;
     text.clear();
     for (const auto& [block, last] : rows_) AppendInventoryRow(block, last, seed_, text);
+    if (is_whole_) return Replace(std::move(text));
     // In place, a crash could mix old rows with new ones.
     has_new_name_ |= may_exist_;
     if (may_exist_ && !disk_.Remove(Path())) return false;
@@ -116,6 +128,18 @@ bool BlockInventory::Write(bool sync) {
   if (!sync) file->SkipSync();
   if (sync && !file->Sync()) return false;
   bytes_ = offset + text.size();
+  return true;
+}
+
+// In one step, because a crash that took the file would make removals look like losses.
+bool BlockInventory::Replace(std::string text) {
+  const std::string draft = Path() + ".new";
+  AppendInventoryRow(kWholeMark, 0, seed_, text);
+  may_exist_ = has_new_name_ = true;
+  const std::unique_ptr<File> file = disk_.Open(draft, Disk::Mode::kNew);
+  if (file == nullptr || !file->Write(0, text) || !file->Sync() || !disk_.Rename(draft, Path()))
+    return false;
+  bytes_ = text.size();
   return true;
 }
 

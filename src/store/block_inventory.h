@@ -34,6 +34,11 @@ class BlockInventory {
   /// For a log that has the file, before any other call.
   bool Load();
   const Rows& rows() const { return rows_; }
+  /// Whether the file has come down from a MarkWhole() without damage. Otherwise a block without a
+  /// row may have been lost together with that.
+  bool is_whole() const { return is_whole_; }
+  /// For a log that is known to have all its blocks.
+  void MarkWhole();
 
   /// Adds or raises rows. They need no sync, and a failure costs only them.
   void Add(const Rows& rows);
@@ -50,6 +55,7 @@ class BlockInventory {
   std::string Path() const { return directory_ + "/" + std::string(kName); }
   void Set(uint64_t block, uint64_t last);
   bool Write(bool sync);
+  bool Replace(std::string text);
   bool Settle();
 
   Disk& disk_;
@@ -57,8 +63,9 @@ class BlockInventory {
   const uint32_t seed_;
   Rows rows_;
   std::string unwritten_;
-  uint64_t bytes_ = 0;          // of the file; 0: it must be written anew
-  uint64_t synced_last_ = 0;    // of the last AddDurably()
+  uint64_t bytes_ = 0;        // of the file; 0: it must be written anew
+  uint64_t synced_last_ = 0;  // of the last AddDurably()
+  bool is_whole_ = false;
   bool may_exist_ = false;      // the file
   bool has_withdrawn_ = false;  // and a crash could undo that
   bool has_raised_ = false;     // without a sync, since the last Lower()

@@ -191,6 +191,12 @@ void LogBlocks::Drop(size_t at) {
   blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(at));
 }
 
+void LogBlocks::Supersede(size_t at) {
+  Drop(at);
+  retired_.push_back(doomed_.back());
+  doomed_.pop_back();
+}
+
 void LogBlocks::DropEmptyFront() {
   const size_t kept = in_memory() ? 0 : 1;
   while (blocks_.size() > kept && blocks_.front()->messages == 0) {

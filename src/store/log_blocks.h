@@ -149,6 +149,8 @@ class LogBlocks {
   /// Appends an empty block.
   LogBlock& Add(uint64_t first);
   void Drop(size_t at);
+  /// The same for a block whose messages are in another one now. Its file is retired.
+  void Supersede(size_t at);
   std::deque<std::unique_ptr<LogBlock>> TakeAll() { return std::exchange(blocks_, {}); }
   /// Drops the leading blocks without messages. The last file stays: it knows the last sequence.
   void DropEmptyFront();

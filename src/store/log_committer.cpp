@@ -418,10 +418,14 @@ void LogCommitter::Scrub() {
   const StoredMessage end = {.sequence = state().last_sequence, .time_ns = state().last_time_ns};
   for (const uint64_t first : std::exchange(unscrubbed_, {})) {
     LogBlock* const block = blocks_.Find(first);
-    const bool done = indexer_->manifest().Erase(first) && indexer_->sections().Erase(first) &&
-                      (block == nullptr ? files_->Erase(first)
-                                        : !block->changed && index_.pager().PageIn(*block) &&
-                                              blocks_.Scrub(*block, end));
+    const size_t behind =
+        blocks_.BlockOf(first) + (blocks_.empty() || blocks_[0].first > first ? 0 : 1);
+    const uint64_t end_of_block = behind < blocks_.size() ? blocks_[behind].first : UINT64_MAX;
+    const bool done =
+        indexer_->manifest().Erase(first, end_of_block) && indexer_->sections().Erase(first) &&
+        (block == nullptr
+             ? files_->Erase(first)
+             : !block->changed && index_.pager().PageIn(*block) && blocks_.Scrub(*block, end));
     if (!done || !files_->SyncNames()) {
       unscrubbed_.insert(first);
     } else if (block != nullptr) {

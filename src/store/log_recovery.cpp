@@ -102,6 +102,11 @@ bool LogRecovery::LoadAll() {
     const uint64_t first = names->blocks[at];
     const bool is_last = at + 1 == names->blocks.size();
     const uint64_t next = is_last ? UINT64_MAX : names->blocks[at + 1];
+    // A crash has left a file whose messages the one before it has taken in: see LogStubs.
+    if (first <= state().last_sequence && !blocks_.empty() && blocks_.back().has_stubs) {
+      if (!files_.SyncNames() || !files_.Remove(first) || !files_.SyncNames()) return false;
+      continue;
+    }
     if (!sections.Reach(first)) return false;
     if (!sections.is_inside()) WriteSections(scratch_bytes_);
     if (!LoadRow(first, is_last, sections) && !LoadSummarized(first, next, text)) {

@@ -139,9 +139,12 @@ void Manifest::Add(uint64_t block, std::string_view row) {
     (void)Clean(found, rows);
 }
 
-bool Manifest::Erase(uint64_t block) {
-  const auto segment = SegmentOf(block);
+bool Manifest::Erase(uint64_t block, uint64_t end) {
   Rows rows;
+  for (auto at = segments_.upper_bound(block); at != segments_.end() && at->first < end;) {
+    if (!Clean(at++, rows, block)) return false;
+  }
+  const auto segment = SegmentOf(block);
   return segment == segments_.end() || Clean(segment, rows, block);
 }
 

@@ -31,7 +31,8 @@ class Manifest {
   /// REQUIRES: the row describes the block's file, which is durable.
   void Add(uint64_t block, std::string_view row);
   /// No file has a row of this block after the directory's next sync. False: the disk says why.
-  bool Erase(uint64_t block);
+  /// Blocks that it has taken in, before `end`, may have left rows too.
+  bool Erase(uint64_t block, uint64_t end);
   /// Removes the segments whose blocks have all gone.
   void DropUnused(const LogBlocks& blocks);
   /// The same for those whose blocks are all in that range.

@@ -100,6 +100,15 @@ void SectionIndexer::FindOutdated(bool idle) {
   is_urgent_ |= idle && (job_ != nullptr || pager()->is_over_limit());
 }
 
+bool SectionIndexer::AllowsJoin(uint64_t first, uint64_t last) const {
+  if (pager() == nullptr) return true;
+  if (job_ != nullptr && job_->first <= last && job_->writer.head().end > first) return false;
+  const Section* const section = pager()->Find(first);
+  if (section != nullptr) return !section->is_full && last < section->end;
+  const auto next = pager()->all().lower_bound(first);
+  return next == pager()->all().end() || next->first > last;
+}
+
 bool SectionIndexer::Work() {
   if (pager() != nullptr && pager()->is_over_limit()) {
     base::YieldEvery pace(1024);

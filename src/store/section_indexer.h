@@ -38,6 +38,10 @@ class SectionIndexer {
   /// Whether Work() should not wait for further messages.
   bool is_urgent() const { return is_urgent_; }
 
+  /// Whether the blocks from `first` to `last` may become one. A full section has spans that rely
+  /// on the ends of its blocks.
+  bool AllowsJoin(uint64_t first, uint64_t last) const;
+
   /// See Manifest. Only a planned erasure does anything.
   void PlanErasure(uint64_t block) { to_erase_.insert(block); }
   bool Erase(uint64_t block);

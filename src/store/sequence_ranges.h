@@ -19,6 +19,12 @@ inline bool RangesHave(std::span<const SequenceRange> ranges, uint64_t sequence)
   return found != ranges.end() && found->first <= sequence;
 }
 
+/// REQUIRES: the sequence is behind all of them.
+inline void ExtendRanges(uint64_t sequence, std::vector<SequenceRange>& ranges) {
+  if (ranges.empty() || ranges.back().last + 1 != sequence) ranges.push_back({sequence, sequence});
+  ranges.back().last = sequence;
+}
+
 /// Makes such a set of ranges in any order, which may overlap.
 inline std::vector<SequenceRange> UnitedRanges(std::vector<SequenceRange> ranges) {
   std::ranges::sort(ranges, {}, &SequenceRange::first);

@@ -72,6 +72,11 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"has a damaged file, with message", Cause::kDamagedBlock},
     {"its file is damaged", Cause::kDamagedBlock},
     {"has lost its log", Cause::kDamagedLog},
+    {"are rebuilt from the bucket", Cause::kLostStubs},
+    // The damage may have hit removed messages. That workload checks all the others.
+    {"is damaged and has no sound replica", Cause::kLostStubs},
+    {"are damaged or were being written", Cause::kLostStubs},
+    {"only from a replica that was behind", Cause::kLostStubs},
     {"This store is not served", Cause::kRestoredStore},
     {"JetStream does not use this store", Cause::kLostStores},
     {"needs a server that is removed", Cause::kLostStores},

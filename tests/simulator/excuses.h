@@ -22,6 +22,7 @@ enum class Cause : uint8_t {
   kDamagedLog,
   kRestoredStore,
   kLostStores,
+  kLostStubs,
   kLostServer,
   kRemovedPeer,  // during an outage
   kBucketErrors,

@@ -62,7 +62,7 @@ bool ReadOption(std::string_view name, std::string_view value, Arguments& argume
   if (name == "--seconds") return number(arguments.seconds) && arguments.seconds > 0;
   if (name == "--workload") {
     return std::exchange(arguments.run.workload, value).empty() &&
-           (value == "stores" || value == "unsynced" || FindWorkload(value) != nullptr);
+           (IsAccidents(value) || value == "unsynced" || FindWorkload(value) != nullptr);
   }
   const auto* const faults = std::ranges::find(kFaultNames, value);
   arguments.run.faults = static_cast<Faults>(faults - kFaultNames.begin());
@@ -98,8 +98,8 @@ const char* ReadArguments(char** words, Arguments& arguments) {
     }
   }
   const RunOptions& run = arguments.run;
-  if (run.workload == "stores" && (run.faults || run.is_small || run.is_supercluster))
-    return "--workload stores, which picks its own servers and faults";
+  if (IsAccidents(run.workload) && (run.faults || run.is_small || run.is_supercluster))
+    return "--workload stores or folders, which pick their own servers and faults";
   if (run.is_small && run.is_supercluster) return "--small with --supercluster";
   const bool has_other_end = arguments.seconds != UINT64_MAX || arguments.failures_max == 1;
   if (arguments.seeds == 0) arguments.seeds = has_other_end ? UINT64_MAX : 1;
@@ -160,7 +160,7 @@ int Main(int /*argc*/, char** argv) {
     return 0;
   }
   if (const char* const wrong = ReadArguments(argv + 1, arguments)) {
-    std::fprintf(stderr, "wrong use of %s\n%sworkloads: stores", wrong, kUsage);
+    std::fprintf(stderr, "wrong use of %s\n%sworkloads: stores folders", wrong, kUsage);
     for (const Workload& one : kWorkloads) std::fprintf(stderr, " %s", one.name);
     std::fputs("\n", stderr);
     return 2;

@@ -178,6 +178,8 @@ RunKind PickKind(Chance& chance, const RunOptions& options) {
   const bool is_free = options.workload.empty() && !options.faults;
   if (options.workload == "stores" || (is_free && options.seed % 17 == 0))
     return {Shape::kAny, Faults::kAll, "stores"};
+  if (options.workload == "folders" || (is_free && options.seed % 37 == 0))
+    return {Shape::kSmall, Faults::kAll, "folders"};
   if (is_free && options.seed % 21 == 7) return {Shape::kSupercluster, Faults::kAll, "names"};
   // A small run with one workload takes a fifth of the time, and meets as many faults of a store.
   if (is_free && options.seed % 3 != 0) return {Shape::kSmall, Faults::kAll, {}};
@@ -198,7 +200,7 @@ void AddSyncInterval(World& world) {
 
 void RunWorld(Chance& chance, const RunOptions& options) {
   const auto [shape, faults, workload] = PickKind(chance, options);
-  const char* const kind = workload == "stores"     ? "accidents of stores"
+  const char* const kind = IsAccidents(workload)    ? "accidents of stores"
                            : shape == Shape::kSmall ? "a small run"
                                                     : "a large run";
   Trace("plan", absl::StrCat(kind, "; faults: ", kFaultNames.at(static_cast<size_t>(faults))));
@@ -206,7 +208,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   if (const Workload* const named = FindWorkload(workload);
       named != nullptr && !Fits(*named, world))
     return NoteSkipped();
-  const bool is_cluster = world.deployment.home.size() > 1 && workload != "stores";
+  const bool is_cluster = world.deployment.home.size() > 1 && !IsAccidents(workload);
   const bool fits_unsynced = is_cluster && world.deployment.regions.empty();
   if ((workload == "unsynced" && !fits_unsynced) || (options.has_sync_interval && !is_cluster))
     return NoteSkipped();
@@ -220,7 +222,9 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   std::vector<HeapUse> at_start(world.deployment.all.size());
   std::ranges::transform(world.deployment.all, at_start.begin(),
                          [](const Node* node) { return *node->process().heap_use; });
-  workload == "stores" ? RunStores(world, chance) : RunWorkloads(world, chance, workload);
+  workload == "stores"    ? RunStores(world, chance)
+  : workload == "folders" ? RunFolders(world, chance)
+                          : RunWorkloads(world, chance, workload);
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);

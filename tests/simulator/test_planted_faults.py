@@ -7,7 +7,7 @@ import planted_faults
 
 SECONDS = 300
 FIRST_SEED = 7100000
-MISSED = {"successor-repeats-early", "sweep-without-barrier", "replace-without-release", "purge-not-lasting",
+MISSED = {"successor-repeats-early", "replace-without-release", "purge-not-lasting",
           "urgency-overwritten", "fetch-acks-next", "record-is-ignored", "republished-early"}
 MAY_BE_MISSED = pytest.mark.known_failure("the simulator seldom reaches its state", match="no seed fails")
 

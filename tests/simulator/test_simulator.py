@@ -46,7 +46,6 @@ def test_it_notices_disks_that_ignore_syncs(simulate):
 
 
 @pytest.mark.parametrize("failure, options", [
-    ("an old message is lost", "--workload offload --faults none"),
     ("messages are copied twice", "--workload stream --faults planned --supercluster")])
 def test_it_reproduces_a_known_fault(simulate, failure, options):
     last = verdicts(simulate("--known-faults", "--first-failure", "--seeds", 200, *options.split()))[-1]

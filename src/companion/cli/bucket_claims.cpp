@@ -2,18 +2,15 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
 #include <set>
 #include <string_view>
 
 #include <absl/status/status.h>
 #include <absl/strings/str_cat.h>
 
-#include "bucket/bucket.h"
+#include "companion/cli/configured_bucket.h"
 #include "companion/cli/log.h"
 #include "companion/report/number.h"
-#include "config/config.h"
-#include "config/system_environment.h"
 #include "jetstream/offload/listed_folder.h"
 
 namespace martlet::cli {
@@ -40,17 +37,6 @@ absl::StatusOr<ClaimsByFolder> ParseClaims(const std::vector<std::string>& claim
   return folders;
 }
 
-absl::StatusOr<OffloadOptions> ReadOffloadOptions(const std::string& path) {
-  config::SystemEnvironment environment;
-  const absl::StatusOr<config::ReadResult> read = config::ReadConfig(path, environment);
-  if (!read.ok()) return read.status();
-  if (!read->problems.errors().empty())
-    return absl::InvalidArgumentError(read->problems.text() + path + " cannot be used");
-  const OffloadOptions& options = read->config.options.jetstream.offload;
-  if (options.url.empty()) return absl::InvalidArgumentError(path + " has no jetstream.offload");
-  return options;
-}
-
 absl::Status CheckClaims(bucket::Bucket& bucket, const std::string& folder,
                          const std::set<std::string>& names) {
   std::vector<std::string> listed;
@@ -74,19 +60,17 @@ absl::StatusOr<int> RemoveClaims(const std::string& config_file,
                                  const std::vector<std::string>& claims) {
   const absl::StatusOr<ClaimsByFolder> folders = ParseClaims(claims);
   if (!folders.ok()) return folders.status();
-  const absl::StatusOr<OffloadOptions> options = ReadOffloadOptions(config_file);
-  if (!options.ok()) return options.status();
-  const bucket::Cancelled never = false;
-  const absl::StatusOr<std::unique_ptr<bucket::Bucket>> bucket = bucket::Open(*options, never);
-  if (!bucket.ok()) return bucket.status();
+  const absl::StatusOr<ConfiguredBucket> opened = OpenConfiguredBucket(config_file);
+  if (!opened.ok()) return opened.status();
   for (const auto& [folder, names] : *folders) {
-    if (absl::Status status = CheckClaims(**bucket, folder, names); !status.ok()) return status;
+    if (absl::Status status = CheckClaims(*opened->bucket, folder, names); !status.ok())
+      return status;
   }
   for (const std::string& claim : claims) {
-    if (absl::Status status = (*bucket)->Delete(claim); !status.ok()) return status;
+    if (absl::Status status = opened->bucket->Delete(claim); !status.ok()) return status;
     Print("Removed " + claim + "\n");
   }
-  Print("Within two minutes the server deletes the objects that only the other copy needed.\n");
+  Print("Within two minutes the server deletes the objects whose messages it has removed.\n");
   return 0;
 }
 

@@ -15,7 +15,10 @@ absl::StatusOr<Received> Requests::Ask(std::string_view subject, const std::vect
                                        std::string_view body) {
   const std::string inbox = inbox_.NewSubject();
   if (absl::Status sent = session_.Publish(subject, inbox, headers, body); !sent.ok()) return sent;
-  const uint64_t deadline_ns = DeadlineIn(session_.timeout());
+  if (timeout_ > session_.timeout()) {
+    if (absl::Status complaint = session_.Flush(); !complaint.ok()) return complaint;
+  }
+  const uint64_t deadline_ns = DeadlineIn(timeout_);
   while (std::optional<Received> reply = session_.Next(deadline_ns)) {
     if (reply->subject != inbox) continue;  // too late for a request before
     if (!IsNoResponders(*reply)) return *std::move(reply);
@@ -25,7 +28,7 @@ absl::StatusOr<Received> Requests::Ask(std::string_view subject, const std::vect
   if (!session_.lost().ok()) return session_.lost();
   // "Permissions violation" says more than that there was no answer.
   if (absl::Status complaint = session_.Flush(); !complaint.ok()) return complaint;
-  return absl::DeadlineExceededError("no answer within " + base::GoDuration(session_.timeout()));
+  return absl::DeadlineExceededError("no answer within " + base::GoDuration(timeout_));
 }
 
 absl::StatusOr<std::string> Requests::AskApi(const std::string& verb, std::string_view body) {

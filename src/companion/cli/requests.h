@@ -1,6 +1,7 @@
 // Requests with one answer each, and those to the JetStream API.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,6 +27,8 @@ class Requests {
   /// connection, and what the server has complained about meanwhile.
   absl::StatusOr<Received> Ask(std::string_view subject, const std::vector<Header>& headers,
                                std::string_view body);
+  /// For an answer that may take longer. It hears of a complaint at once.
+  void set_timeout(std::chrono::nanoseconds timeout) { timeout_ = timeout; }
 
   /// Asks the API, `verb` being "STREAM.INFO.ORDERS", and returns the JSON of its answer. Errors
   /// are also those that the API answers.
@@ -38,6 +41,7 @@ class Requests {
 
  private:
   Session& session_;
+  std::chrono::nanoseconds timeout_ = session_.timeout();
   Inbox inbox_;
   const std::string api_;  // "$JS.API."
 };

@@ -1,5 +1,6 @@
 // The requests that move streams out and in.
 #include <memory>
+#include <optional>
 
 #include "jetstream/advisory.h"
 #include "jetstream/api/api.h"
@@ -7,6 +8,7 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/supercluster/requests.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
@@ -18,13 +20,25 @@ struct RestoreRequest {
   using IsObject = void;
   StreamConfig config;
   BackupState state;
+  std::optional<AttachRequest> attach;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("config", self.config);
     field("state", self.state);
+    field("martlet_attach", self.attach);
   }
 };
+
+ApiError CheckAttach(const Context& context, const StreamConfig& config) {
+  const std::string lacking = context.engine.offload->ServersWithoutManifests();
+  const std::string wrong =
+      context.settings.options.offload.url.empty() ? "this server has no jetstream.offload block"
+      : config.storage != Storage::kFile || context.disk == nullptr ? "it needs file storage"
+      : lacking.empty()                                             ? ""
+                        : "it needs an upgrade of " + lacking;
+  return wrong.empty() ? ApiError() : ApiError{10062, "cannot attach a folder: " + wrong, 500};
+}
 
 ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
   if (ApiError error = CheckOwnCluster(request, config)) return error;
@@ -87,13 +101,15 @@ void RestoreStream(const ApiRequest& request, ApiAnswer& answer) {
     Context& context = request.context;
     if (ApiError error = CheckRestoreHere(request, config))
       return FailOrAwaitCluster(request, error, answer);
+    if (ApiError error = wanted.attach ? CheckAttach(context, config) : ApiError())
+      return answer.Fail(error);
     context.host.Report(
         base::LogLevel::kInfo,
         "Starting restore for stream '" + request.account.name() + " > " + config.name + "'");
     auto restore =
         std::make_unique<StreamRestore>(request.account, context, std::move(config),
                                         std::move(wanted.state), ClientOf(request.message));
-    if (!restore->Begin()) {
+    if (!restore->Begin(std::move(wanted.attach))) {
       return answer.Fail({10062, "restore failed: " + context.disk->error(), 500});
     }
     restore->set_claim(std::move(claim));

@@ -409,6 +409,7 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   // It may have come here with another consumer of its stream.
   if (request.names.size() > 1 && wanted.placement &&
       wanted.placement->preferred == request.context.settings.server_name) {
+    replica->succession.CancelHandOver();
     return Conclude({}, answer);
   }
   std::vector<ServerId> servers;

@@ -123,6 +123,8 @@ absl::Status BackupReader::Take(std::string_view decoded) {
     decoded = joined;
     is_archive_ = decoded.starts_with(archive::kArchiveMagic);
     is_tar_ = !is_archive_;
+    // Its later files remove messages of earlier ones, which objects would keep.
+    if (is_tar_) draft_.KeepOnlyStubs(nullptr);
   }
   if (is_archive_) {
     return archive_.Read(decoded,

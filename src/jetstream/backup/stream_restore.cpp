@@ -9,6 +9,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/foreign_stream.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/strand.h"
 
@@ -78,7 +79,23 @@ StreamRestore::StreamRestore(Account& account, Context& context, StreamConfig co
   Arm();
 }
 
-StreamRestore::~StreamRestore() { account_.AddUsage(draft_.config().storage, -counted_bytes_); }
+StreamRestore::~StreamRestore() { CountBytes(0, 0); }
+
+bool StreamRestore::Begin(std::optional<AttachRequest> attach) {
+  if (!draft_.Begin()) return false;
+  attaches_ = attach.has_value();
+  bucket_ = attach ? AttachFolder(context_, draft_, *std::move(attach))
+                   : UploadWhileRestoring(context_, draft_);
+  return true;
+}
+
+void StreamRestore::CountBytes(uint64_t bytes, uint64_t offloaded) {
+  const auto add = [](uint64_t now, int64_t& counted) {
+    return static_cast<int64_t>(now) - std::exchange(counted, static_cast<int64_t>(now));
+  };
+  account_.AddUsage(draft_.config().storage, add(bytes, counted_bytes_));
+  context_.engine.directory.totals().offloaded += add(offloaded, counted_offloaded_);
+}
 
 void StreamRestore::Arm() {
   constexpr int64_t kStalledNs = 5 * kSecondNs;
@@ -101,8 +118,7 @@ void StreamRestore::OnChunk(const Incoming& message) {
 // What is there already counts for the account, so that nobody else takes the room for the rest.
 ApiError StreamRestore::CountUsage() {
   const Storage storage = draft_.config().storage;
-  const auto bytes = static_cast<int64_t>(draft_.state().bytes);
-  account_.AddUsage(storage, bytes - std::exchange(counted_bytes_, bytes));
+  CountBytes(draft_.state().bytes, draft_.log().offloaded_bytes());
   tier_share_.Set(account_.catalog(), draft_.config(), draft_.state().bytes, 0);
   const JetStreamOptions& server = context_.settings.options;
   const bool memory = storage == Storage::kMemory;
@@ -117,7 +133,8 @@ ApiError StreamRestore::CountUsage() {
 // Reads the next part of a chunk.
 ApiError StreamRestore::ReadChunk(Chunk& chunk) {
   std::string_view rest = std::string_view(chunk.bytes).substr(chunk.read);
-  const absl::Status read = reader_.ReadSome(rest);
+  if (attaches_) rest = {};
+  const absl::Status read = attaches_ ? absl::OkStatus() : reader_.ReadSome(rest);
   chunk.read = chunk.bytes.size() - rest.size();
   if (!read.ok()) return RestoreFailed(std::string(read.message()));
   if (!draft_.Commit()) return RestoreFailed(context_.disk->error());
@@ -138,6 +155,12 @@ Task::Progress StreamRestore::Continue() {
     Chunk& chunk = chunks_.front();
     if (chunk.reply.empty()) {
       return Finish(chunk, RestoreFailed(label + "' requires reply subject for each chunk"));
+    }
+    if (bucket_ != nullptr) {
+      const absl::StatusOr<bool> is_ready = bucket_->IsReady(chunk.bytes.empty());
+      if (!is_ready.ok())
+        return Finish(chunk, RestoreFailed(std::string(is_ready.status().message())));
+      if (!*is_ready) return Progress::kWaits;
     }
     if (chunk.bytes.empty()) {
       return Finish(chunk, {});
@@ -162,7 +185,7 @@ Task::Progress StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   const std::string name = draft_.config().name;
   const std::string label = "stream '" + account_.name() + " > " + name + "'";
   last_reply_ = chunk.reply;
-  if (!error) {
+  if (!error && !attaches_) {
     const absl::Status whole = reader_.End();
     if (!whole.ok()) error = RestoreFailed(std::string(whole.message()));
   }
@@ -172,15 +195,18 @@ Task::Progress StreamRestore::Finish(const Chunk& chunk, ApiError error) {
   }
   if (!error && claim_ != nullptr && claim_->is_void)
     error = RestoreFailed("the meta leader has changed, try again");
+  if (!error && draft_.offload() && !context_.engine.offload->RaiseFormat())
+    error = RestoreFailed(context_.disk->error());
   Stream* stream = nullptr;
   if (!error) {
-    account_.AddUsage(draft_.config().storage, -std::exchange(counted_bytes_, 0));
+    CountBytes(0, 0);
     tier_share_.Withdraw();
     draft_.SetQueueEpochs(context_.now());
     const int64_t created = reader_.created_ns();
     error = account_.Adopt(context_, draft_, created == 0 ? context_.now() : created, stream);
     if (!error) AdoptSourcePositions(account_, *stream);
   }
+  if (error && bucket_ != nullptr) bucket_->OnFailed();
   if (error || context_.engine.cluster == nullptr) return Conclude(error, stream);
   confirmation_.emplace(*context_.engine.cluster, StreamKey{account_.name(), name},
                         stream->created_ns());

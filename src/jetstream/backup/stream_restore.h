@@ -14,6 +14,7 @@
 #include "jetstream/backup/backup_reader.h"
 #include "jetstream/backup/restore_confirmation.h"
 #include "jetstream/context.h"
+#include "jetstream/offload/bucket_restore.h"
 #include "jetstream/stream/stream_draft.h"
 
 namespace martlet::jetstream {
@@ -34,8 +35,9 @@ class StreamRestore final : public Task {
                 std::string_view client = {});
   ~StreamRestore() override;
 
-  /// False: the disk says why.
-  bool Begin() { return draft_.Begin(); }
+  /// With `attach`, the messages come from that folder, and the chunks only set the pace. False:
+  /// the disk says why.
+  bool Begin(std::optional<AttachRequest> attach = std::nullopt);
   /// Where chunks are to be sent.
   const std::string& subject() const { return subject_; }
 
@@ -55,6 +57,7 @@ class StreamRestore final : public Task {
   void Arm();
   ApiError ReadChunk(Chunk& chunk);
   ApiError CountUsage();
+  void CountBytes(uint64_t bytes, uint64_t offloaded);
   Progress Finish(const Chunk& chunk, ApiError error);
   Progress AwaitReplicas();
   /// Without an error and a stream, the leader of the stream answers.
@@ -68,10 +71,13 @@ class StreamRestore final : public Task {
   const int64_t began_ns_;
   StreamDraft draft_;
   BackupReader reader_;
+  std::unique_ptr<BucketRestore> bucket_;  // null: the bodies go to the disk
+  bool attaches_ = false;
   std::deque<Chunk> chunks_;
   size_t waiting_bytes_ = 0;
   uint64_t received_bytes_ = 0;
   int64_t counted_bytes_ = 0;  // as the account knows them
+  int64_t counted_offloaded_ = 0;
   TierShare tier_share_;
   bool timed_out_ = false;
   bool overrun_ = false;

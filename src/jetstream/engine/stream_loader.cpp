@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/members/replica_sync.h"
 #include "jetstream/shared/kept_stream.h"
@@ -34,6 +35,7 @@ std::string RestoreWithKept(Account& account, Context& context, StreamRecord rec
 }  // namespace
 
 void StreamLoader::LoadAll() {
+  engine_.offload->rebuilder.set_on_rebuilt([this] { engine_.timers.Arm(retry_timer_, 1); });
   ReadKept();
   Directory& directory = engine_.directory;
   store::Disk& disk = *engine_.disk;
@@ -227,6 +229,7 @@ std::optional<OfflineStream> StreamLoader::TryOne(const std::string& id, Context
     files->SaveNames(*record);
     offline.reason = CheckJournals(*files, turn != nullptr);
   }
+  if (offline.reason.empty()) offline.reason = engine_.offload->rebuilder.Obstacle(id);
   if (record->replica) {
     if (engine_.cluster == nullptr)
       offline.reason = "it is a replica, and this server is in no cluster";

@@ -52,6 +52,8 @@ void MoveTarget::OnTimer() {
     checks_publishes_ = false;
     return handled_.reset();
   }
+  if (constexpr uint64_t kCheckMs = 500; stream_.config().offloads() && !bucket_check_.Passes())
+    return context_.timers.Arm(timer_, kCheckMs);
   if (result_ == MoveReport::Kind::kNone) return Pull();
   stream_.storage().Sync();
   if (!stream_.storage().failed()) ReportMove(stream_, result_);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "jetstream/move/move_messages.h"
+#include "jetstream/offload/move_check.h"
 #include "jetstream/replication/transfer/transfer_rules.h"
 #include "jetstream/shared/stream_move.h"
 #include "jetstream/stream/stream.h"
@@ -49,6 +50,7 @@ class MoveTarget final : public StreamMove {
   uint64_t pulled_at_ = 0;
   size_t removals_left_ = 0;
   bool lacks_room_ = false;
+  MoveCheck bucket_check_{context_, ""};
   MoveReport::Kind result_ = MoveReport::Kind::kNone;
   const std::shared_ptr<bool> is_heard_ = std::make_shared<bool>();
   std::optional<std::vector<note::Request>> kept_{std::in_place};

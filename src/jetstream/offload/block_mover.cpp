@@ -15,6 +15,8 @@ namespace martlet::jetstream {
 
 void BlockMover::Work() {
   FollowLog();
+  // Before the first stubs. A start has rebuilt what was missing.
+  if (has_manifest_) store::LogStubs(log()).blocks().files()->inventory().MarkWhole();
   if (state().empty() || !IsDue(retry_.not_before_ms)) return;
   if (recall_ == 0) return draft_ != nullptr ? ContinueDraft() : BeginDraft();
   // Or a start would make stubs again.
@@ -23,7 +25,10 @@ void BlockMover::Work() {
 
 void BlockMover::FollowLog() {
   const OffloadFolder& folder = state().folder();
-  if (log_.lock() == shared_log() && folder_ == folder.name && recall_ == folder.recall) return;
+  if (log_.lock() == shared_log() && folder_ == folder.name && recall_ == folder.recall &&
+      has_manifest_ == folder.manifest.has_value())
+    return;
+  has_manifest_ = folder.manifest.has_value();
   log_ = shared_log();
   folder_ = folder.name;
   recall_ = folder.recall;
@@ -49,16 +54,22 @@ void BlockMover::Postpone(uint64_t block) {
   context_.WantWork();
 }
 
-store::LogBlock* BlockMover::NextBlock(bool with_stubs) {
+store::LogBlock* BlockMover::NextBlock(absl::FunctionRef<bool(const store::LogBlock&)> is_due) {
   const store::LogBlocks& blocks = store::LogStubs(log()).blocks();
   for (size_t at = blocks.BlockOf(next_); at < blocks.size(); ++at) {
     store::LogBlock& block = blocks[at];
     if (block.first < next_) continue;
     next_ = block.first;
-    if (block.has_stubs == with_stubs && block.messages > 0 && (with_stubs || !block.damaged))
-      return &block;
+    if (block.messages > 0 && is_due(block)) return &block;
   }
   return nullptr;
+}
+
+const store::LogBlock& BlockMover::LastToJoin(const store::LogBlock& block) const {
+  const OffloadObject* const object = state().Find(block.Previous(UINT64_MAX));
+  if (!has_manifest_ || object == nullptr || block.first <= changing_up_to_) return block;
+  return store::LogStubs(log()).LastToJoin(block, std::min(object->last, state().saved_up_to()),
+                                           shard_.ObjectBytes());
 }
 
 bool BlockMover::EndLastBlock() {
@@ -77,12 +88,15 @@ void BlockMover::Revisit() {
 
 void BlockMover::BeginDraft() {
   const store::LogStubs stubs(log());
-  const store::LogBlock* const block = NextBlock(/*with_stubs=*/false);
+  const store::LogBlock* const block = NextBlock([this](const store::LogBlock& one) {
+    return !one.damaged && (!one.has_stubs || &LastToJoin(one) != &one);
+  });
   if (block != nullptr && block == &stubs.blocks().back())
     return block->Next(0) <= state().up_to() && EndLastBlock() ? context_.WantWork() : Revisit();
   if (block == nullptr || block->Previous(UINT64_MAX) > state().saved_up_to()) return Revisit();
 
   if (!stubs.IsAtRest(*block)) return Postpone(block->first);
+  // Those that join it have only messages of its last object.
   for (uint64_t at = block->Next(0); at != 0;) {
     const OffloadObject* const object = state().Find(at);
     if (object == nullptr) return Postpone(block->first);
@@ -95,7 +109,7 @@ void BlockMover::BeginDraft() {
     }
     at = block->Next(object->last + 1);
   }
-  draft_ = std::make_unique<store::LogStubs::Draft>(stubs.Begin(*block));
+  draft_ = std::make_unique<store::LogStubs::Draft>(stubs.Begin(*block, LastToJoin(*block)));
   context_.WantWork();
 }
 
@@ -107,6 +121,8 @@ void BlockMover::ContinueDraft() {
   const std::string error = written_ == nullptr
                                 ? absl::StrCat("message ", draft_->next, " cannot be read")
                                 : written_->error.value_or("");
+  const uint64_t changing_before =
+      std::exchange(changing_up_to_, std::max(changing_up_to_, draft_->last));
   if (!stubs.Fits(*draft_) && written_ != nullptr) {
     Postpone(draft_->block);
   } else if (!error.empty() || !stubs.Install(*draft_, written_->number)) {
@@ -114,6 +130,7 @@ void BlockMover::ContinueDraft() {
     Fail();
     Postpone(draft_->block);
   } else {
+    changing_up_to_ = changing_before;
     retry_.pause_ms = 0;
     // Its section is outdated.
     context_.member != nullptr ? context_.member->PlanCheckpoint()
@@ -181,7 +198,7 @@ void BlockMover::EndRestore() {
 
 void BlockMover::Restore() {
   store::LogStubs stubs(log());
-  store::LogBlock* block = NextBlock(/*with_stubs=*/true);
+  store::LogBlock* block = NextBlock([](const store::LogBlock& one) { return one.has_stubs; });
   if (block == nullptr) {
     next_ = 0;  // a leader has taken removals back
     return context_.WantWork();
@@ -197,7 +214,10 @@ void BlockMover::Restore() {
   }
   if (!GatherBodies(*block)) return;
   if (block == &stubs.blocks().back()) EndLastBlock();
-  if (context_.member == nullptr && !SyncPlainLog()) return Fail();
+  // A checkpoint writes nothing without a new entry, but tidying up may have begun a block.
+  if (context_.member == nullptr ? !SyncPlainLog()
+                                 : !context_.member->has_uncommitted() && !context_.member->Write())
+    return Fail();
   context_.WantWork();
   block = stubs.blocks().Find(restored_);
   if (block != nullptr && !stubs.IsAtRest(*block)) {

@@ -7,13 +7,16 @@
 #include <optional>
 #include <string>
 
+#include <absl/functional/function_ref.h>
+
 #include "jetstream/offload/offload_reader.h"
 #include "store/log_stubs.h"
 
 namespace martlet::jetstream {
 
 /// Turns a block into stubs once the checkpoint has its objects, and this server has read their
-/// indexes. In a recall it fetches the bodies back. One block at a time, in slices.
+/// indexes. The blocks of one object become one. In a recall it fetches the bodies back. One file
+/// at a time, in slices.
 ///
 /// Ownership: its StreamOffload's.
 class BlockMover final : public OffloadPart {
@@ -34,7 +37,8 @@ class BlockMover final : public OffloadPart {
   };
 
   void FollowLog();
-  store::LogBlock* NextBlock(bool with_stubs);
+  store::LogBlock* NextBlock(absl::FunctionRef<bool(const store::LogBlock&)> is_due);
+  const store::LogBlock& LastToJoin(const store::LogBlock& block) const;
   bool EndLastBlock();
   void Fail();
   void Postpone(uint64_t block);
@@ -55,11 +59,13 @@ class BlockMover final : public OffloadPart {
   std::weak_ptr<store::MessageLog> log_;
   std::string folder_;
   uint64_t recall_ = 0;
+  bool has_manifest_ = false;
 
   OffloadRetry retry_;
   uint64_t next_ = 0;                // blocks before it need nothing, or are postponed
   uint64_t postponed_ = UINT64_MAX;  // the first of those
   uint64_t revisit_at_ms_ = UINT64_MAX;
+  uint64_t changing_up_to_ = 0;  // a draft has failed there, so each block gets its own
   std::unique_ptr<store::LogStubs::Draft> draft_;
   std::shared_ptr<Written> written_;
   uint64_t restored_ = 0;  // the block whose `bodies_` are gathered

@@ -5,7 +5,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include <absl/status/status.h>
 
@@ -41,9 +40,5 @@ class BucketJob {
   const std::shared_ptr<Outcome> outcome_;
   uint64_t number_ = 0;
 };
-
-/// On a worker. It goes on past a few objects that the service refuses to delete.
-absl::Status DeleteAll(bucket::Bucket& bucket, const std::string& folder,
-                       const std::vector<std::string>& names);
 
 }  // namespace martlet::jetstream

@@ -1,5 +1,6 @@
 #include "jetstream/offload/folder_remover.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -9,6 +10,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/manifest_access.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/stream_files.h"
@@ -19,20 +21,49 @@ namespace {
 constexpr const char* kRemovals = "offload-deleted";
 constexpr uint64_t kRemovalRetryMs = 10'000;
 
-// The claims go first, so that of two copies that end together at least one finds itself alone.
-absl::Status EmptyFolder(bucket::Bucket& bucket, const OffloadFolder& folder, bool may_delete) {
+absl::Status DeleteDrafts(bucket::Bucket& bucket, const std::string& folder) {
   std::vector<std::string> names;
-  names.reserve(folder.claims.size());
-  for (const uint64_t claim : folder.claims) names.push_back(ClaimName(claim));
-  if (absl::Status status = DeleteAll(bucket, folder.name, names); !status.ok() || !may_delete)
-    return status;
-  if (absl::Status status = bucket.List(folder.name, "", names); !status.ok()) return status;
-  const ListedFolder listed(names, folder, {});
-  return listed.foreign_claim.empty() ? DeleteAll(bucket, folder.name, listed.unused)
-                                      : absl::OkStatus();
+  const absl::Status listed = bucket.List(folder, bucket::kDraftPrefix, names);
+  return listed.ok() ? DeleteAll(bucket, folder, names) : listed;
 }
 
 }  // namespace
+
+absl::Status FolderRemover::Mark(bucket::Bucket& bucket, const OffloadFolder& folder,
+                                 Outcome& outcome) {
+  absl::Status status = absl::AbortedError("");
+  // Each replica tries it.
+  for (int attempts = 0; attempts < 2 && absl::IsAborted(status); ++attempts) {
+    StoredHead stored;
+    if (absl::Status got = ReadHead(bucket, folder.name, stored); !got.ok()) return got;
+    outcome = stored.head.is_removed ? Outcome::kMarked : Outcome::kDone;
+    // Another replica has emptied the folder, in which the last attempt has written the claim.
+    if (!stored.exists() && attempts > 0) return bucket.Delete(folder.name + "/" + kPermanentClaim);
+    if (!stored.exists()) return DeleteDrafts(bucket, folder.name);
+    if (!stored.IsOwnedBy(folder.manifest.value())) return absl::OkStatus();
+    const absl::StatusOr<bool> honors = HonorsConditions(bucket, folder.name);
+    if (!honors.ok()) return honors.status();
+    outcome = *honors ? Outcome::kMarked : Outcome::kNoConditions;
+    status = *honors ? MarkRemoved(bucket, folder.name, stored) : absl::OkStatus();
+  }
+  return status;
+}
+
+// The claims go first, so that of two copies that end together at least one finds itself alone.
+absl::Status FolderRemover::DeleteListed(bucket::Bucket& bucket, const Removal& removal) {
+  const OffloadFolder& folder = removal.folder;
+  std::vector<std::string> names;
+  names.reserve(folder.claims.size());
+  for (const uint64_t claim : folder.claims) names.push_back(ClaimName(claim));
+  absl::Status status = DeleteAll(bucket, folder.name, names);
+  if (status.ok()) status = bucket.List(folder.name, "", names);
+  if (!status.ok() || !removal.is_after_grace || !ListedClaims(names, folder).foreign_claim.empty())
+    return status;
+  std::erase_if(names, [&](const std::string& name) {
+    return !name.starts_with(kRecalledPrefix) && !std::ranges::binary_search(removal.names, name);
+  });
+  return DeleteAll(bucket, folder.name, names);
+}
 
 void FolderRemover::Resume() {
   must_load_ = true;
@@ -41,32 +72,43 @@ void FolderRemover::Resume() {
 
 bool FolderRemover::AddAround(const OffloadState& state, const std::string& files,
                               absl::FunctionRef<bool()> end) {
-  if (state.empty() || state.is_malformed()) return end();
-  Removal removal = {{state.folder().name, {}},
-                     files,
-                     absl::StrCat(kRemovals, "/", engine_.host.NewId()),
-                     engine_.timers.now() >= state.deletes_from_ms};
-  if (state.store() == engine_.offload->StoreIdentity())
-    removal.folder.claims = state.folder().claims;
-  std::string text;
-  json::Writer json(text);
-  WriteFields(removal, json);
-  store::Disk& disk = *engine_.disk;
-  const auto save = [&] {
-    return disk.MakeDirectory(kRemovals) &&
-           store::BlockFiles::WriteDraft(disk, removal.path, text) &&
-           disk.SyncDirectory(kRemovals) && disk.SyncDirectory(".");
-  };
+  const bool is_copy = state.store() != engine_.offload->StoreIdentity();
+  if (state.empty() || state.is_malformed() || (is_copy && state.folder().manifest)) return end();
+  Removal removal = {
+      .folder = {.name = state.folder().name, .key = {}, .manifest = state.folder().manifest},
+      .files = files,
+      .is_after_grace = engine_.timers.now() >= state.deletes_from_ms};
+  if (!is_copy) removal.folder.claims = state.folder().claims;
+  if (!removal.folder.manifest) {
+    removal.names = state.removals();
+    for (const OffloadObject& object : state.objects()) AddFilesOf(object, removal.names);
+    std::ranges::sort(removal.names);
+  }
   // A full disk must not prevent the deletion that makes room.
-  const bool is_saved = save();
+  const bool is_saved = Save(removal);
   const bool has_ended = end();
-  if (has_ended && !is_saved && !save())
+  if (has_ended && !is_saved && !Save(removal))
     engine_.host.Report(base::LogLevel::kWarning,
                         "JetStream leaves the folder " + removal.folder.name +
-                            " in the bucket if it restarts now: " + disk.error());
+                            " in the bucket if it restarts now: " + engine_.disk->error());
   waiting_.emplace(0, std::move(removal));
   WantWork();
   return has_ended;
+}
+
+bool FolderRemover::Save(Removal& removal) {
+  store::Disk& disk = *engine_.disk;
+  const std::string path = absl::StrCat(kRemovals, "/", engine_.host.NewId());
+  std::string text;
+  json::Writer json(text);
+  WriteFields(removal, json);
+  const bool is_saved = disk.MakeDirectory(kRemovals) &&
+                        store::BlockFiles::WriteDraft(disk, path, text) &&
+                        disk.SyncDirectory(kRemovals) && disk.SyncDirectory(".");
+  const std::string before =
+      is_saved || removal.path.empty() ? std::exchange(removal.path, path) : path;
+  if (!before.empty()) disk.Remove(before);
+  return is_saved;
 }
 
 void FolderRemover::WantWork() {
@@ -74,7 +116,7 @@ void FolderRemover::WantWork() {
 }
 
 bool FolderRemover::Load() {
-  constexpr size_t kBytesMax = size_t{1} << 20;
+  constexpr size_t kBytesMax = size_t{256} << 20;
   const auto names = engine_.disk->ReadDirectory(kRemovals);
   if (!names) return false;
   std::multimap<uint64_t, Removal> found;
@@ -116,10 +158,13 @@ void FolderRemover::Begin() {
       return;
     }
   }
+  outcome_ = std::make_shared<Outcome>(Outcome::kDone);
   job_ = std::make_unique<BucketJob>(
       engine_, engine_.offload->cleanup,
-      [own = present_](bucket::Bucket& bucket) {
-        return EmptyFolder(bucket, own.folder, own.may_delete);
+      [own = present_, outcome = outcome_](bucket::Bucket& bucket) {
+        if (!own.folder.manifest) return DeleteListed(bucket, own);
+        return own.is_marked ? EmptyFolder(bucket, own.folder.name)
+                             : Mark(bucket, own.folder, *outcome);
       },
       [this] { WantWork(); });
 }
@@ -131,13 +176,26 @@ void FolderRemover::EndPass() {
         base::LogLevel::kWarning,
         "JetStream cannot remove a stream's objects, and keeps trying: " + job_->error());
   error_ = std::exchange(job_, nullptr)->error();
-  if (error_.empty() && present_.is_last_pass) {
-    engine_.disk->Remove(present_.path);
-    return;
+  uint64_t pause_ms = error_.empty() ? kLateUploadMs : kRemovalRetryMs;
+  if (error_.empty() && *outcome_ == Outcome::kMarked) {
+    present_.is_marked = true;
+    (void)Save(present_);  // the second pass may find no manifest any more
+    pause_ms = 0;
+  } else if (error_.empty()) {
+    if (*outcome_ == Outcome::kNoConditions)
+      engine_.host.Report(base::LogLevel::kWarning,
+                          "JetStream leaves the folder " + present_.folder.name +
+                              " in the bucket, whose service has no conditional writes; 'martlet "
+                              "offload remove' deletes it");
+    // The first generation may be on its way too.
+    const std::optional<ManifestRecord>& manifest = present_.folder.manifest;
+    if (present_.is_last_pass || (manifest && manifest->written != 0 && !present_.is_marked)) {
+      engine_.disk->Remove(present_.path);
+      return;
+    }
+    present_.is_after_grace = present_.is_last_pass = true;
   }
-  if (error_.empty()) present_.may_delete = present_.is_last_pass = true;
-  waiting_.emplace(engine_.timers.now() + (error_.empty() ? kClaimGraceMs : kRemovalRetryMs),
-                   std::move(present_));
+  waiting_.emplace(engine_.timers.now() + pause_ms, std::move(present_));
 }
 
 }  // namespace martlet::jetstream

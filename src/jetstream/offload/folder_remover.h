@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <absl/functional/function_ref.h>
 
@@ -16,7 +18,7 @@ namespace martlet::jetstream {
 /// A file in `offload-deleted` keeps each task across restarts. Each replica has its own.
 ///
 /// Thread: that of the engine. Calls wait for the disk.
-/// Bound:  one small task for each folder, of which one runs at a time.
+/// Bound:  one task for each folder, of which one runs at a time.
 class FolderRemover {
  public:
   explicit FolderRemover(EngineContext& engine) : engine_(engine) {}
@@ -41,16 +43,26 @@ class FolderRemover {
     OffloadFolder folder;  // without its key
     std::string files;
     std::string path = {};
-    bool may_delete = false;
+    std::vector<std::string> names = {};  // without a manifest, only these are deleted
+    bool is_marked = false;               // the manifest has recorded the removal
+    bool is_after_grace = false;
     bool is_last_pass = false;
 
     template <class F, class Self>
     static void Fields(F& field, Self& self) {
       field("folder", self.folder);
       field("files", self.files);
+      field.Optional("names", self.names);
+      field.Optional("marked", self.is_marked);
     }
   };
+  enum class Outcome : uint8_t { kDone, kMarked, kNoConditions };
 
+  static absl::Status Mark(bucket::Bucket& bucket, const OffloadFolder& folder, Outcome& outcome);
+  static absl::Status DeleteListed(bucket::Bucket& bucket, const Removal& removal);
+
+  /// Into a new file.
+  bool Save(Removal& removal);
   void WantWork();
   void Work();
   bool Load();
@@ -60,6 +72,7 @@ class FolderRemover {
   EngineContext& engine_;
   std::multimap<uint64_t, Removal> waiting_;  // by when
   Removal present_;
+  std::shared_ptr<Outcome> outcome_;  // the worker's, until the job is done
   std::unique_ptr<BucketJob> job_;
   std::string error_;
   bool must_load_ = false;

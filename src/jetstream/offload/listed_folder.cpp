@@ -1,22 +1,43 @@
 #include "jetstream/offload/listed_folder.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstddef>
+#include <optional>
 #include <set>
-#include <string_view>
 #include <utility>
 
 #include <absl/strings/str_cat.h>
 
+#include "bucket/bucket.h"
+
 namespace martlet::jetstream {
 namespace {
 
-constexpr const char* kObjectPrefix = "data-";
+constexpr std::string_view kRemovalsPrefix = "removed-";
+constexpr std::string_view kManifestPartPrefix = "manifest-";
+
+std::optional<uint64_t> NumberInName(std::string_view text, int base) {
+  uint64_t number = 0;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return read.ec == std::errc() ? std::optional(number) : std::nullopt;
+}
 
 }  // namespace
 
 std::string ObjectName(const OffloadObject& object) {
   return absl::StrCat(kObjectPrefix, object.first, "-", object.last, "-", absl::Hex(object.id));
+}
+
+std::string RemovalsName(const OffloadObject& object) {
+  return absl::StrCat(std::string(kRemovalsPrefix), object.first, "-", object.last, "-",
+                      absl::Hex(object.removals_id));
+}
+
+void AddFilesOf(const OffloadObject& object, std::vector<std::string>& names) {
+  names.push_back(ObjectName(object));
+  if (object.removals_id != 0) names.push_back(RemovalsName(object));
 }
 
 std::string ClaimName(uint64_t claim) { return absl::StrCat(kClaimPrefix, absl::Hex(claim)); }
@@ -25,18 +46,25 @@ std::string RecalledName(uint64_t recall, uint64_t member) {
   return absl::StrCat(kRecalledPrefix, absl::Hex(recall), "-", absl::Hex(member));
 }
 
-ListedFolder::ListedFolder(const std::vector<std::string>& names, const OffloadFolder& folder,
-                           std::span<const OffloadObject> objects) {
+std::string ManifestPartName(uint64_t number, uint64_t token) {
+  return absl::StrCat(std::string(kManifestPartPrefix), number, "-", absl::Hex(token));
+}
+
+bool IsOwnName(std::string_view name) {
+  constexpr auto kPrefixes =
+      std::to_array<std::string_view>({kObjectPrefix, kRemovalsPrefix, kClaimPrefix,
+                                       kRecalledPrefix, kManifestPartPrefix, bucket::kDraftPrefix});
+  return name.find_first_not_of("-0123456789abcdefghijklmnopqrstuvwxyz") == name.npos &&
+         std::ranges::any_of(kPrefixes,
+                             [&](std::string_view one) { return name.starts_with(one); });
+}
+
+ListedClaims::ListedClaims(const std::vector<std::string>& names, const OffloadFolder& folder) {
   std::set<std::string> known;
-  for (const OffloadObject& object : objects) known.insert(ObjectName(object));
   for (const uint64_t claim : folder.claims) known.insert(ClaimName(claim));
   for (const std::string& name : names) {
-    if (name.find_first_not_of("-0123456789abcdefghijklmnopqrstuvwxyz") != name.npos) continue;
-    if (!name.starts_with(kClaimPrefix)) {
-      if (name.starts_with(kObjectPrefix) ? !known.contains(name)
-                                          : name.starts_with(kRecalledPrefix) && folder.recall == 0)
-        unused.push_back(name);
-    } else if (!known.contains(name)) {
+    if (!IsOwnName(name) || !name.starts_with(kClaimPrefix)) continue;
+    if (!known.contains(name)) {
       foreign_claim = name;
     } else if (name == ClaimName(folder.claims.back())) {
       has_own_claim = true;
@@ -44,6 +72,16 @@ ListedFolder::ListedFolder(const std::vector<std::string>& names, const OffloadF
       old_claims.push_back(name);
     }
   }
+}
+
+void AddClaim(uint64_t claim, const std::vector<std::string>& names, OffloadFolder& folder) {
+  constexpr size_t kKept = 16;
+  const std::vector<uint64_t> before = std::exchange(folder.claims, {});
+  for (size_t at = 0; at < before.size(); ++at) {
+    if (at + kKept >= before.size() || std::ranges::count(names, ClaimName(before[at])) > 0)
+      folder.claims.push_back(before[at]);
+  }
+  folder.claims.push_back(claim);
 }
 
 std::vector<OffloadObject> MissingObjects(const std::vector<std::string>& names,
@@ -56,14 +94,37 @@ std::vector<OffloadObject> MissingObjects(const std::vector<std::string>& names,
   return missing;
 }
 
-void AddClaim(uint64_t claim, const std::vector<std::string>& names, OffloadFolder& folder) {
-  constexpr size_t kKept = 16;
-  const std::vector<uint64_t> before = std::exchange(folder.claims, {});
-  for (size_t at = 0; at < before.size(); ++at) {
-    if (at + kKept >= before.size() || std::ranges::count(names, ClaimName(before[at])) > 0)
-      folder.claims.push_back(before[at]);
+std::vector<std::string> AbandonedUploads(const std::vector<std::string>& names,
+                                          const OffloadState& state) {
+  std::vector<std::string> known = state.removals();
+  for (const OffloadObject& object : state.objects()) AddFilesOf(object, known);
+  std::ranges::sort(known);
+  std::vector<std::string> abandoned;
+  for (const std::string& name : names) {
+    if (!IsOwnName(name) || !(name.starts_with(kObjectPrefix) || name.starts_with(kRemovalsPrefix)))
+      continue;
+    const auto id = NumberInName(std::string_view(name).substr(name.rfind('-') + 1), 16);
+    if (id && *id == UploadId(state.folder().manifest.value().owner, *id) &&
+        !std::ranges::binary_search(known, name))
+      abandoned.push_back(name);
   }
-  folder.claims.push_back(claim);
+  return abandoned;
+}
+
+std::vector<std::string> ObsoleteFiles(const std::vector<std::string>& names,
+                                       const OffloadFolder& folder, uint64_t base) {
+  std::vector<std::string> obsolete;
+  for (const std::string_view name : names) {
+    const bool is_old_part =
+        name.starts_with(kManifestPartPrefix) &&
+        NumberInName(name.substr(kManifestPartPrefix.size()), 10).value_or(base) < base;
+    const bool is_old_claim =
+        std::ranges::any_of(folder.claims, [&](uint64_t one) { return name == ClaimName(one); });
+    if (IsOwnName(name) && (is_old_part || is_old_claim || name.starts_with(bucket::kDraftPrefix) ||
+                            (name.starts_with(kRecalledPrefix) && folder.recall == 0)))
+      obsolete.emplace_back(name);
+  }
+  return obsolete;
 }
 
 }  // namespace martlet::jetstream

@@ -1,13 +1,11 @@
 #include "jetstream/offload/object_check.h"
 
 #include <algorithm>
-#include <cstddef>
-#include <span>
-#include <string_view>
 
 #include <absl/strings/str_cat.h>
 
 #include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/object_scan.h"
 #include "jetstream/offload/shard_offload.h"
 
 namespace martlet::jetstream {
@@ -16,34 +14,6 @@ namespace {
 constexpr uint64_t kFirstCheckMs = 5000;
 constexpr uint64_t kCheckAgainMs = 5000;
 
-absl::Status ReadWhole(bucket::Bucket& bucket, const OffloadFolder& folder,
-                       const OffloadObject& object) {
-  constexpr size_t kRangeBytes = size_t{1} << 20;
-  const std::string name = folder.name + "/" + ObjectName(object);
-  std::string range;
-  ObjectIndex index;
-  if (absl::Status got =
-          bucket.Get(name, object.bytes - object.index_bytes, object.index_bytes, range);
-      !got.ok())
-    return got;
-  if (!OpenIndex(folder.key, object, range, index)) return absl::DataLossError(name);
-  for (std::span<const ChunkPlace> rest = index; !rest.empty();) {
-    size_t count = 0;
-    size_t bytes = 0;
-    while (count < rest.size() && bytes < kRangeBytes) bytes += rest[count++].bytes;
-    if (absl::Status got = bucket.Get(name, rest.front().offset, bytes, range); !got.ok())
-      return got;
-    for (const ChunkPlace& place : rest.first(count)) {
-      ObjectChunk chunk;
-      const auto sealed =
-          std::string_view(range).substr(place.offset - rest.front().offset, place.bytes);
-      if (!OpenChunk(folder.key, object, place, sealed, chunk)) return absl::DataLossError(name);
-    }
-    rest = rest.subspan(count);
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 ObjectCheck::ObjectCheck(Context& context)
@@ -51,7 +21,7 @@ ObjectCheck::ObjectCheck(Context& context)
 
 void ObjectCheck::Suspect(const std::vector<OffloadObject>& objects) {
   for (const OffloadObject& object : objects) doubts_.try_emplace(object.first, Doubt{object.id});
-  context_.WantWork();
+  if (!objects.empty()) context_.WantWork();
 }
 
 void ObjectCheck::Work() {
@@ -65,7 +35,7 @@ void ObjectCheck::Work() {
   job_ = std::make_unique<BucketJob>(
       context_.engine, shard_.cleanup,
       [folder = state().folder(), own = checked_, outcome = outcome_](bucket::Bucket& bucket) {
-        return *outcome = ReadWhole(bucket, folder, own);
+        return *outcome = ScanObject(bucket, folder, own, [](const store::StoredMessage&) {});
       },
       [this] { context_.WantWork(); });
 }

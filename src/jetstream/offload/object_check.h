@@ -18,7 +18,7 @@ namespace martlet::jetstream {
 /// that it needs no stored position. It reads suspects at once, and bad ones again until they are
 /// whole or dropped. It changes nothing.
 ///
-/// Ownership: that of a FolderKeeper.
+/// Ownership: that of an OffloadLeader.
 /// Bound:     one job, which holds about a megabyte.
 class ObjectCheck final : public OffloadPart {
  public:
@@ -26,8 +26,7 @@ class ObjectCheck final : public OffloadPart {
 
   explicit ObjectCheck(Context& context);
 
-  /// A list of the folder has lacked them, and a later commit has shown that they were still
-  /// needed.
+  /// A list of the folder has lacked them, although no later leader has deleted anything.
   void Suspect(const std::vector<OffloadObject>& objects);
   /// In each turn.
   void Work();

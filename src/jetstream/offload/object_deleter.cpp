@@ -1,71 +1,90 @@
 #include "jetstream/offload/object_deleter.h"
 
-#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <cstddef>
+
+#include <absl/status/statusor.h>
 
 #include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/manifest_access.h"
 #include "jetstream/offload/shard_offload.h"
 
 namespace martlet::jetstream {
+namespace {
 
-void ObjectDeleter::Add(const std::vector<std::string>& names) {
-  if (folder_ != state().folder().name) Clear();
-  folder_ = state().folder().name;
-  waiting_.insert(names.begin(), names.end());
-  Work();
-}
-
-void ObjectDeleter::Clear() {
-  job_.reset();
-  waiting_.clear();
-  retry_ = {};
-}
-
-void ObjectDeleter::Work() {
-  // The FolderRemover has taken over.
-  if (folder_ != state().folder().name) return Clear();
-  if (job_ != nullptr && job_->is_done()) Conclude();
-  if (job_ != nullptr || waiting_.empty() || !IsDue(retry_.not_before_ms)) return;
-  auto next = waiting_.upper_bound(last_tried_);
-  if (next == waiting_.end()) next = waiting_.begin();
+// The stream may have written further generations since the job was made. Another copy cannot have
+// done so, because only a grant interrupts a line of generations, and that changes `base`.
+absl::StatusOr<bool> MayStillDelete(bucket::Bucket& bucket, const OffloadFolder& folder) {
+  if (folder.manifest) {
+    StoredHead stored;
+    if (absl::Status got = ReadHead(bucket, folder.name, stored); !got.ok()) return got;
+    return stored.IsOwnedBy(*folder.manifest) ||
+           (IsSuccessor(*folder.manifest, stored.head) && !stored.head.is_granted &&
+            stored.head.base <= folder.manifest->number);
+  }
   std::vector<std::string> names;
-  while (next != waiting_.end() && names.size() < kNamesInJob) names.push_back(*next++);
+  if (absl::Status got = bucket.List(folder.name, kClaimPrefix, names); !got.ok()) return got;
+  const ListedClaims claims(names, folder);
+  return claims.has_own_claim && claims.foreign_claim.empty();
+}
+
+}  // namespace
+
+void ObjectDeleter::Work(bool may_delete) {
+  if (job_ != nullptr && job_->is_done()) Conclude();
+  if (state().removals().empty()) retry_ = {};
+  // A start must not find the object in its checkpoint, which is all that a rebuild has.
+  if (job_ != nullptr || !may_delete || !state().is_saved() || !IsDue(retry_.not_before_ms)) return;
+  const std::vector<std::string> names = NextNames();
+  if (names.empty()) return;
   outcome_ = std::make_shared<Outcome>();
   job_ = std::make_unique<BucketJob>(
       context_.engine, shard_.cleanup,
       [folder = state().folder(), names, outcome = outcome_](bucket::Bucket& bucket) {
-        return Delete(bucket, folder, names, *outcome);
+        const absl::StatusOr<bool> may = MayStillDelete(bucket, folder);
+        if (!may.ok() || !*may) return may.status();
+        return DeleteAll(bucket, folder.name, names, [&](const std::string& name, bool is_gone) {
+          outcome->last_tried = name;
+          if (is_gone) outcome->deleted.push_back(name);
+        });
       },
       [this] { context_.WantWork(); });
 }
 
-absl::Status ObjectDeleter::Delete(bucket::Bucket& bucket, const OffloadFolder& folder,
-                                   const std::vector<std::string>& names, Outcome& outcome) {
-  std::vector<std::string> claims;
-  absl::Status status = bucket.List(folder.name, kClaimPrefix, claims);
-  const ListedFolder listed(claims, folder, {});
-  if (!status.ok() || !listed.has_own_claim || !listed.foreign_claim.empty()) return status;
-  for (const std::string& name : names) {
-    const absl::Status deleted = bucket.Delete(absl::StrCat(folder.name, "/", name));
-    outcome.last_tried = name;
-    status.Update(deleted);
-    if (deleted.ok()) outcome.deleted.push_back(name);
-    if (absl::IsUnavailable(deleted) || absl::IsCancelled(deleted)) break;
+std::vector<std::string> ObjectDeleter::NextNames() const {
+  const std::vector<std::string>& all = state().removals();
+  const auto begin = static_cast<size_t>(std::ranges::upper_bound(all, last_tried_) - all.begin());
+  std::vector<std::string> names;
+  for (size_t at = 0; at < all.size() && names.size() < kNamesInJob; ++at) {
+    const std::string& name = all[(begin + at) % all.size()];
+    if (!deleted_.contains(name)) names.push_back(name);
   }
-  return status;
+  return names;
 }
 
 void ObjectDeleter::Conclude() {
-  constexpr uint64_t kClaimRetryMs = 2000;
-  for (const std::string& name : outcome_->deleted) waiting_.erase(name);
+  constexpr uint64_t kOwnerRetryMs = 2000;
+  deleted_.insert(outcome_->deleted.begin(), outcome_->deleted.end());
   if (!outcome_->last_tried.empty()) last_tried_ = outcome_->last_tried;
   if (!job_->error().empty()) {
     retry_.Fail(job_->error(), now_ms());
   } else {
     retry_ = {};
-    // The FolderKeeper is renewing the claim, or will soon report what is wrong with it.
-    if (outcome_->deleted.empty()) retry_.not_before_ms = now_ms() + kClaimRetryMs;
+    // The leader is renewing its claim, or will soon report that the folder is not its own.
+    if (outcome_->deleted.empty()) retry_.not_before_ms = now_ms() + kOwnerRetryMs;
   }
   job_.reset();
+}
+
+bool ObjectDeleter::has_finished() const {
+  constexpr size_t kNamesInChange = 1024;
+  return !deleted_.empty() && (job_ == nullptr || deleted_.size() >= kNamesInChange);
+}
+
+std::vector<std::string> ObjectDeleter::TakeDeleted() {
+  std::vector<std::string> names(deleted_.begin(), deleted_.end());
+  deleted_.clear();
+  return names;
 }
 
 }  // namespace martlet::jetstream

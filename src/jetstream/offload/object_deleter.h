@@ -1,4 +1,4 @@
-// Deletes objects that a stream has given up, beside its other steps.
+// Deletes the files whose removal a stream has recorded, beside its other steps.
 #pragma once
 
 #include <memory>
@@ -13,21 +13,21 @@
 
 namespace martlet::jetstream {
 
-/// No name is used twice, so it does not matter how late a deletion arrives. Each job first
-/// lists the claims, and deletes only if the stream has one there and nobody else does.
+/// No name is used twice, so it does not matter how late a deletion arrives. Each job first checks
+/// that the stream still owns the manifest, or has the only claim.
 ///
-/// Ownership: that of a FolderKeeper.
-/// Bound:     the names of one folder, and one job of kNamesInJob, so that streams take turns.
+/// Ownership: that of an OffloadLeader.
+/// Bound:     one job of kNamesInJob, so that streams take turns.
 class ObjectDeleter final : public OffloadPart {
  public:
   explicit ObjectDeleter(Context& context) : OffloadPart(context) {}
 
-  /// Names in the stream's present folder.
-  void Add(const std::vector<std::string>& names);
-  /// Also cancels the deletion under way.
-  void Clear();
-  /// In each turn.
-  void Work();
+  /// In each turn. A job begins only if it `may_delete`.
+  void Work(bool may_delete);
+  /// Whether TakeDeleted() is worth a change of its own.
+  bool has_finished() const;
+  /// For OffloadChange::deleted.
+  std::vector<std::string> TakeDeleted();
 
   const std::string& error() const { return retry_.error; }
 
@@ -39,12 +39,10 @@ class ObjectDeleter final : public OffloadPart {
     std::string last_tried;
   };
 
-  static absl::Status Delete(bucket::Bucket& bucket, const OffloadFolder& folder,
-                             const std::vector<std::string>& names, Outcome& outcome);
+  std::vector<std::string> NextNames() const;
   void Conclude();
 
-  std::string folder_;
-  std::set<std::string> waiting_;
+  std::set<std::string> deleted_;
   std::string last_tried_;  // the next job goes on behind it, in case it cannot be deleted
   std::shared_ptr<Outcome> outcome_;  // the worker's, until the job is done
   std::unique_ptr<BucketJob> job_;

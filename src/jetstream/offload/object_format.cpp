@@ -20,11 +20,7 @@
 namespace martlet::jetstream {
 namespace {
 
-std::unique_ptr<store::Cipher> CipherOfObject(const std::string& folder_key,
-                                              const OffloadObject& object) {
-  // Objects use only the half of a CipherKey that is for AES.
-  const std::string hex =
-      object.key.empty() ? folder_key : absl::BytesToHexString(object.key + object.key);
+std::unique_ptr<store::Cipher> CipherOfKey(const std::string& hex) {
   store::CipherKey key;
   if (hex.size() != 2 * key.size()) return nullptr;
   for (size_t i = 0; i < key.size(); ++i) {
@@ -34,6 +30,13 @@ std::unique_ptr<store::Cipher> CipherOfObject(const std::string& folder_key,
     key[i] = static_cast<store::CipherKey::value_type>(16 * high + low);
   }
   return store::Cipher::Create(key, store::Algorithm::kAes256Gcm);
+}
+
+std::unique_ptr<store::Cipher> CipherOfObject(const std::string& folder_key,
+                                              const OffloadObject& object) {
+  // Objects use only the half of a CipherKey that is for AES.
+  return CipherOfKey(object.key.empty() ? folder_key
+                                        : absl::BytesToHexString(object.key + object.key));
 }
 
 std::string PartContext(const OffloadObject& object, uint64_t offset) {
@@ -57,6 +60,22 @@ std::string RandomHex(size_t bytes) {
 }
 
 std::string NewObjectKey() { return RandomHex(sizeof(store::CipherKey)); }
+
+std::optional<std::string> SealText(const std::string& key, std::string_view context,
+                                    std::string text) {
+  const std::unique_ptr<store::Cipher> cipher = CipherOfKey(key);
+  if (cipher == nullptr) return std::nullopt;
+  cipher->Seal(context, text);
+  return text;
+}
+
+std::optional<std::string> OpenText(const std::string& key, std::string_view context,
+                                    std::string_view sealed) {
+  const std::unique_ptr<store::Cipher> cipher = CipherOfKey(key);
+  std::string text;
+  if (cipher == nullptr || !cipher->Open(context, sealed, text)) return std::nullopt;
+  return text;
+}
 
 bool ObjectChunk::Find(uint64_t sequence, store::StoredMessage& message) const {
   const auto at = [&](uint32_t offset) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,13 @@ struct ObjectChunk {
 /// For OffloadFolder::key and OffloadFolder::name.
 std::string RandomHex(size_t bytes);
 std::string NewObjectKey();
+
+/// Under such a key. Nothing: the key is invalid, or is not the one that has sealed the text with
+/// that context.
+std::optional<std::string> SealText(const std::string& key, std::string_view context,
+                                    std::string text);
+std::optional<std::string> OpenText(const std::string& key, std::string_view context,
+                                    std::string_view sealed);
 
 class ObjectBuilder {
  public:

@@ -44,7 +44,7 @@ void ObjectUpload::OnErased(uint64_t sequence) {
 
 void ObjectUpload::Pack() {
   if (open_ == nullptr)
-    open_ = std::make_shared<ObjectBuilder>(shard_.NewId(), context_.settings.block_bytes / 32);
+    open_ = std::make_shared<ObjectBuilder>(NewFileId(), context_.settings.block_bytes / 32);
   const store::MessageLog& own = log();
   const store::SubjectFilter all;
   store::StoredMessage message;
@@ -75,11 +75,9 @@ void ObjectUpload::Send() {
     const std::vector<std::string> parts = builder->Seal(folder.key, compresses);
     if (parts.empty()) return absl::InternalError("the stream's key is invalid");
     // Without it this may be the empty directory under a mount.
-    std::string claim;
-    if (absl::Status got =
-            bucket.Get(folder.name + "/" + ClaimName(folder.claims.back()), 0, 1, claim);
-        !got.ok())
-      return got;
+    const std::string mark = folder.manifest ? kManifestName : ClaimName(folder.claims.back());
+    std::string byte;
+    if (absl::Status got = bucket.Get(folder.name + "/" + mark, 0, 1, byte); !got.ok()) return got;
     const std::string name = folder.name + "/" + ObjectName(builder->object());
     absl::Status status = bucket.PutVerified(name, parts);
     if (!status.ok()) bucket.Delete(name).IgnoreError();  // or a sweep does

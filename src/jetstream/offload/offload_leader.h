@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "jetstream/offload/folder_keeper.h"
+#include "jetstream/offload/claim_keeper.h"
+#include "jetstream/offload/manifest_keeper.h"
+#include "jetstream/offload/object_deleter.h"
 
 namespace martlet::jetstream {
 
@@ -15,7 +18,11 @@ namespace martlet::jetstream {
 class OffloadLeader final : public OffloadPart {
  public:
   OffloadLeader(Context& context, OffloadReader& reader)
-      : OffloadPart(context), steps_(context, reader) {}
+      : OffloadPart(context), reader_(reader), steps_(context, reader) {}
+  ~OffloadLeader() {
+    reader_.set_may_be_outdated(false);
+    reader_.set_reports_removed(false);
+  }
 
   /// In each turn.
   void Work();
@@ -28,19 +35,39 @@ class OffloadLeader final : public OffloadPart {
   /// The same for deletions.
   std::string CleanupError() const;
   const std::string& awaited_server() const { return awaited_server_; }
+  bool is_attachable() const { return has_manifest() && manifest_->is_attachable(); }
 
  private:
+  bool has_manifest() const { return state().folder().manifest.has_value(); }
+  void RemoveReturnedStubs();
   void Decide();
   std::string Obstacle() const;
   bool TryFollowRecall();
   bool TryEndRecall();
+  bool TryCreateFolder();
+  bool TryUseObjectKeys();
+  bool TryForgetDeleted();
+  /// A change of the objects, which the manifest then gets too.
+  void Record(
+      OffloadChange change, OffloadSteps::Then then = [] {});
+  bool HasLostPartOf(const OffloadObject& object) const;
+  /// REQUIRES: it is one of the state's.
+  bool IsKeptForLoss(const OffloadObject& object) const;
+  uint64_t FirstSequence() const;
   bool TryDrop();
+  bool TryRecordFirstSequence();
+  bool TryRecordRemovals();
   bool TryRewrite();
   bool TryUpload();
   std::vector<UploadRange> DueRanges();
 
+  OffloadReader& reader_;
   OffloadSteps steps_;
-  FolderKeeper keeper_{context_, steps_};
+  ObjectCheck check_{context_};
+  ObjectDeleter deleter_{context_};
+  // Each folder gets new ones.
+  std::optional<ClaimKeeper> claims_{std::in_place, context_, steps_, check_};
+  std::optional<ManifestKeeper> manifest_{std::in_place, context_, steps_, check_};
   OffloadRetry record_retry_;
   OffloadRetry recall_retry_;
   OffloadRetry rewrite_retry_;
@@ -52,8 +79,10 @@ class OffloadLeader final : public OffloadPart {
   uint64_t scans_from_ms_ = 0;
   uint64_t gathers_until_ms_ = 0;
   uint64_t recall_check_at_ms_ = 0;
-  uint64_t scanned_gaps_ = UINT64_MAX;  // those of the log at the last look at all objects
-  std::vector<uint64_t> to_rewrite_;    // first sequences
+  uint64_t scanned_gaps_ = UINT64_MAX;   // the inner removals at the last look at all objects
+  std::vector<uint64_t> to_rewrite_;     // first sequences
+  std::vector<uint64_t> with_removals_;  // likewise; these are not recorded yet
+  uint64_t first_sequence_at_ms_ = 0;
   bool is_uploading_ = false;
   bool has_rewritten_ = false;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "jetstream/group_member.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/offload/stream_offload.h"
 #include "jetstream/stream/stream.h"
 
@@ -64,6 +65,8 @@ bool OffloadPart::is_store_tight() const {
 bool OffloadPart::is_room_short() const { return context_.offload->Room(0) != RoomLevel::kEnough; }
 
 void OffloadPart::ContinueSoon() { is_store_tight() ? context_.WantWork() : WakeAt(now_ms() + 1); }
+
+uint64_t OffloadPart::NewFileId() const { return shard_.NewFileId(state()); }
 
 bool OffloadPart::SyncPlainLog() {
   StreamStorage& storage = context_.stream->storage();

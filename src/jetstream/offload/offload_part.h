@@ -53,6 +53,8 @@ class OffloadPart {
   bool is_store_tight() const;
   /// Whether full blocks should leave before they are old.
   bool is_room_short() const;
+  /// For a file in the stream's folder.
+  uint64_t NewFileId() const;
   /// Of a plain stream: makes its log durable. False: the disk says why.
   bool SyncPlainLog();
 

@@ -1,6 +1,7 @@
 #include "jetstream/offload/offload_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace martlet::jetstream {
 
@@ -45,12 +46,95 @@ uint64_t MessagesLeft(const store::LogBlocks& blocks, const OffloadObject& objec
   return messages;
 }
 
+std::vector<store::SequenceRange> RangesLeft(const store::LogBlocks& blocks,
+                                             const OffloadObject& object) {
+  std::vector<store::SequenceRange> ranges;
+  for (uint64_t at = object.first; (at = blocks.Next(at)) != 0 && at <= object.last; ++at)
+    store::ExtendRanges(at, ranges);
+  return ranges;
+}
+
 bool HasStubsOf(const store::LogBlocks& blocks, const OffloadObject& object) {
   for (size_t at = blocks.BlockOf(object.first);
        at < blocks.size() && blocks[at].first <= object.last; ++at) {
     if (blocks[at].has_stubs && blocks[at].first >= object.first) return true;
   }
   return blocks.doomed() + blocks.retired() > 0;
+}
+
+namespace {
+
+// The first file that is needed for the lost sequence `from`, where `object` is the next one.
+RebuiltBlock BlockToRebuild(const store::LogBlocks& blocks, const OffloadState& state,
+                            uint64_t from, const OffloadObject& object) {
+  const size_t at = blocks.BlockOf(from);
+  const store::LogBlock* const block =
+      !blocks.empty() && blocks[at].first <= from ? &blocks[at] : nullptr;
+  const size_t behind = block == nullptr ? 0 : at + 1;
+  const uint64_t end = behind < blocks.size() ? blocks[behind].first - 1 : UINT64_MAX;
+  if (block == nullptr) return {from, std::min(object.last, end)};
+  const uint64_t last_intact = block->Previous(UINT64_MAX);
+  const OffloadObject* const of_last = state.Find(last_intact);
+  const bool is_in_block =
+      from < last_intact || (of_last != nullptr && block->damaged && from <= of_last->last);
+  if (!is_in_block) return {from, std::min(object.last, end)};
+  // A block with bodies that the bucket lacks cannot be replaced.
+  if (of_last == nullptr || last_intact > state.saved_up_to()) return {0, last_intact};
+  return {block->first, std::min(of_last->last, end),
+          RangesLeft(blocks, {block->first, last_intact})};
+}
+
+}  // namespace
+
+std::vector<RebuiltBlock> PlanRebuild(const store::LogBlocks& blocks, const OffloadState& state,
+                                      const std::vector<store::SequenceRange>& lost) {
+  const std::vector<OffloadObject>& objects = state.objects();
+  std::vector<RebuiltBlock> plan;
+  uint64_t from = 0;
+  for (const store::SequenceRange& range : lost) {
+    for (from = std::max(from, range.first); from <= range.last;) {
+      const auto object = std::ranges::lower_bound(objects, from, {}, &OffloadObject::last);
+      if (object == objects.end() || object->first > range.last) break;
+      RebuiltBlock block = BlockToRebuild(blocks, state, from, *object);
+      from = block.last + 1;
+      if (block.first == 0 || block.last < state.folder().first_sequence) continue;
+      block.lost =
+          store::CommonRanges(lost, std::vector{store::SequenceRange{block.first, block.last}});
+      plan.push_back(std::move(block));
+    }
+  }
+  return plan;
+}
+
+std::vector<store::SequenceRange> UnexplainedGaps(const store::LogBlocks& blocks,
+                                                  const OffloadState& state) {
+  std::vector<store::SequenceRange> gaps;
+  for (const OffloadObject& object : state.objects()) {
+    uint64_t from = std::max(object.first, state.folder().first_sequence);
+    const uint64_t expected = std::min(object.recorded_messages(), object.last + 1 - from);
+    // A removed message that has returned can make up for a lost one.
+    if (from > object.last || (object.removals_id == 0 && MessagesLeft(blocks, object) >= expected))
+      continue;
+    for (const store::SequenceRange& left : RangesLeft(blocks, object)) {
+      if (left.first > from) gaps.push_back({from, left.first - 1});
+      from = std::max(from, left.last + 1);
+    }
+    if (from <= object.last) gaps.push_back({from, object.last});
+  }
+  return gaps;
+}
+
+std::vector<store::SequenceRange> RangesWithRemoved(const store::LogBlocks& blocks,
+                                                    const OffloadState& state) {
+  std::vector<store::SequenceRange> ranges;
+  const uint64_t first = blocks.Next(0);
+  for (const OffloadObject& object : state.objects()) {
+    const bool has_purged = first != 0 && first < state.folder().first_sequence &&
+                            object.first <= state.folder().first_sequence;
+    if (has_purged || MessagesLeft(blocks, object) > object.recorded_messages())
+      ranges.push_back({object.first, object.last});
+  }
+  return ranges;
 }
 
 }  // namespace martlet::jetstream

@@ -26,6 +26,21 @@ bool OffloadReader::Fail(const std::string& why) {
   return false;
 }
 
+void OffloadReader::Wait() {
+  is_waiting_ = true;
+  waits_at_errors_ = log().read_errors() + 1;
+  RetrySoon();
+  context_.disk->SetError("the bucket has not answered in time", 0);
+}
+
+bool OffloadReader::OnAbsent(uint64_t sequence) {
+  if (!reports_removed_ || !log().Has(sequence))
+    return Fail(absl::StrCat("no object has message ", sequence));
+  removed_ = sequence;
+  Wait();
+  return false;
+}
+
 std::string OffloadReader::error() const {
   constexpr uint64_t kShownMs = 15'000;
   return now_ms() < failed_at_ms_ + kShownMs ? error_ : "";
@@ -36,14 +51,11 @@ std::shared_ptr<const ChunkCache::Content> OffloadReader::Fetch(const OffloadObj
   is_waiting_ = has_failed_ = false;
   const std::pair part(object.id, place == nullptr ? 0 : place->last);
   ChunkCache::Found found = shard_.cache.Get(state().folder(), object, place, waiter_);
-  if (!found.error.empty()) {
+  if (!found.error.empty() && !may_be_outdated_) {
     Fail(found.error);
     failed_part_ = part;
   } else if (found.content == nullptr) {
-    is_waiting_ = true;
-    waits_at_errors_ = log().read_errors() + 1;
-    RetrySoon();
-    context_.disk->SetError("the bucket has not answered in time", 0);
+    Wait();
   } else if (part == failed_part_) {
     error_.clear();
   }
@@ -53,9 +65,8 @@ std::shared_ptr<const ChunkCache::Content> OffloadReader::Fetch(const OffloadObj
 bool OffloadReader::Read(uint64_t sequence, store::StoredMessage& message) {
   is_waiting_ = has_failed_ = false;
   if (present_ != nullptr && present_->chunk.Find(sequence, message)) return true;
-  const auto lacks = [&] { return Fail(absl::StrCat("no object has message ", sequence)); };
   const OffloadObject* const object = has_log() ? state().Find(sequence) : nullptr;
-  if (object == nullptr) return lacks();
+  if (object == nullptr) return OnAbsent(sequence);
   const auto head = Fetch(*object, nullptr);
   if (head == nullptr) return false;
   const auto place = std::ranges::lower_bound(head->index, sequence, {}, &ChunkPlace::last);
@@ -69,7 +80,7 @@ bool OffloadReader::Read(uint64_t sequence, store::StoredMessage& message) {
   const size_t room = shard_.cache.capacity() / place->plain_bytes;
   ReadAhead(object, at + 1,
             runs_.OnChunk(place->last, near, log().state().first_sequence, room, now_ms()));
-  return present_ != nullptr && (present_->chunk.Find(sequence, message) || lacks());
+  return present_ != nullptr && (present_->chunk.Find(sequence, message) || OnAbsent(sequence));
 }
 
 void OffloadReader::ReadAhead(const OffloadObject* object, size_t from, size_t chunks) {

@@ -38,6 +38,13 @@ class OffloadReader final : public OffloadPart {
   /// Whether the last of those has failed only because the bucket has not answered yet.
   bool is_waiting() const { return is_waiting_ && log().read_errors() <= waits_at_errors_; }
 
+  /// While it is set, readers of an object that is missing wait for a newer list.
+  void set_may_be_outdated(bool may) { may_be_outdated_ = may; }
+  /// While it is set, the reader of a stub that no object has waits for the leader to remove that.
+  void set_reports_removed(bool reports) { reports_removed_ = reports; }
+  /// Such a sequence, once. 0: there is none.
+  uint64_t TakeRemoved() { return std::exchange(removed_, 0); }
+
   /// Whether it has failed for good, or until the bucket works again.
   bool has_failed() const { return has_failed_; }
 
@@ -64,6 +71,8 @@ class OffloadReader final : public OffloadPart {
   std::shared_ptr<const ChunkCache::Content> Fetch(const OffloadObject& object,
                                                    const ChunkPlace* place);
   bool Fail(const std::string& why);
+  void Wait();
+  bool OnAbsent(uint64_t sequence);
   void RetrySoon();
 
   void ReadAhead(const OffloadObject* object, size_t from, size_t chunks);
@@ -77,6 +86,9 @@ class OffloadReader final : public OffloadPart {
   uint64_t retry_at_ms_ = UINT64_MAX;
   bool is_waiting_ = false;
   bool has_failed_ = false;
+  bool may_be_outdated_ = false;
+  bool reports_removed_ = false;
+  uint64_t removed_ = 0;
   uint64_t waits_at_errors_ = 0;
   std::string error_;
   uint64_t failed_at_ms_ = 0;

@@ -7,6 +7,7 @@
 
 #include <absl/strings/escaping.h>
 
+#include "jetstream/offload/listed_folder.h"
 #include "jetstream/shared/wire.h"
 
 namespace martlet::jetstream {
@@ -29,19 +30,58 @@ const OffloadObject* OffloadState::Find(uint64_t sequence) const {
 
 void OffloadState::Apply(const OffloadChange& change, uint64_t store, bool is_recent) {
   ++changes_;
-  if (change.folder.name != folder().name) {
+  const bool is_new = change.folder.name != folder().name;
+  if (is_new) {
     objects_.clear();
+    record_.removals.clear();
     record_.store = store;
     deletes_from_ms = is_recent ? 0 : UINT64_MAX;
   }
-  if (is_recent && change.folder.claims != folder().claims) record_.store = store;
+  // Only a leader that owns the folder draws a claim or a token.
+  const uint64_t token = change.folder.next_token();
+  if (is_recent &&
+      (change.folder.claims != folder().claims || (token != 0 && token != folder().next_token())))
+    record_.store = store;
   record_.folder = change.folder;
   const std::set<uint64_t> dropped(change.dropped.begin(), change.dropped.end());
-  std::erase_if(objects_, [&](const OffloadObject& one) { return dropped.contains(one.id); });
-  for (const OffloadObject& one : change.added)
+  std::set<uint64_t> with_erased;  // also after the leader has copied the row
+  std::vector<std::string> files;
+  std::erase_if(objects_, [&](const OffloadObject& one) {
+    if (!dropped.contains(one.id)) return false;
+    AddFilesOf(one, files);
+    if (one.has_erased) with_erased.insert(one.id);
+    return true;
+  });
+  for (OffloadObject one : change.added) {
+    one.has_erased |= with_erased.contains(one.id);
     objects_.insert(std::ranges::lower_bound(objects_, one.first, {}, &OffloadObject::first), one);
+  }
+  UpdateRemovals(change, files);
   saved_up_to_ = std::min(saved_up_to_, up_to());
-  OnListChanged();
+  is_saved_ = false;
+  if (is_new || !change.dropped.empty() || !change.added.empty()) OnListChanged();
+}
+
+void OffloadState::UpdateRemovals(const OffloadChange& change,
+                                  const std::vector<std::string>& dropped) {
+  std::vector<std::string>& names = record_.removals;
+  const auto before = std::ssize(names);
+  names.insert(names.end(), dropped.begin(), dropped.end());
+  names.insert(names.end(), change.abandoned.begin(), change.abandoned.end());
+  std::sort(names.begin() + before, names.end());
+  std::inplace_merge(names.begin(), names.begin() + before, names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  std::vector<std::string> spared = change.deleted;
+  for (const OffloadObject& one : change.added) AddFilesOf(one, spared);
+  std::ranges::sort(spared);
+  std::erase_if(names, [&](const std::string& name) {
+    return change.forgets_removals || std::ranges::binary_search(spared, name);
+  });
+}
+
+uint64_t OffloadState::saved_up_to() const {
+  const std::optional<ManifestRecord>& manifest = folder().manifest;
+  return manifest ? std::min(saved_up_to_, manifest->published_up_to) : saved_up_to_;
 }
 
 void OffloadState::OnErased(uint64_t sequence) {

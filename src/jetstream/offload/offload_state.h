@@ -19,6 +19,13 @@ struct OffloadObject {
   uint64_t index_bytes = 0;  // at its end
   bool has_erased = false;   // so it must be written anew
   std::string key = {};      // 32 bytes, for AES-256; empty: it has that of its folder
+  /// The file that tells which of its messages are `left`. 0: it has none.
+  uint64_t removals_id = 0;
+  uint64_t left = 0;
+  bool has_lost = false;  // the store lacks messages of it that were never removed
+
+  /// At the last record of its removals.
+  uint64_t recorded_messages() const { return removals_id == 0 ? messages : left; }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -30,6 +37,29 @@ struct OffloadObject {
     field("index_bytes", self.index_bytes);
     field("has_erased", self.has_erased);
     field.Optional("key", self.key);
+    field.Optional("removals_id", self.removals_id);
+    field.Optional("left", self.left);
+    field.Optional("has_lost", self.has_lost);
+  }
+};
+
+/// What a store knows of the manifest in its folder. A *generation* is one version of that, and is
+/// known by a random token.
+struct ManifestRecord {
+  using IsObject = void;
+  uint64_t owner = 0;    // random, 31 bits; the upper half of the id of each upload
+  uint64_t written = 0;  // the token that the bucket is known to have had; 0: none yet
+  uint64_t number = 0;   // of that generation
+  uint64_t next = 0;     // the token that this store writes next; 0: it has no change to write
+  uint64_t published_up_to = 0;  // the last sequence of any object in a written generation
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("owner", self.owner);
+    field("written", self.written);
+    field("number", self.number);
+    field("next", self.next);
+    field("published_up_to", self.published_up_to);
   }
 };
 
@@ -38,12 +68,18 @@ struct OffloadFolder {
   using IsObject = void;
   std::string name;  // random; empty: it has none
   std::string key;   // of its objects, in hexadecimal
-  /// Those that this stream may have written; the last one is in force. See ListedFolder.
+  /// Those that this stream may have written; the last one is in force. See ListedClaims.
+  /// With a manifest there is one that is never written, because 0.3.0 requires it.
   std::vector<uint64_t> claims = {};
   uint64_t recall = 0;  // the id of the one under way
   /// A leader whose store has changed its key sets this for good: whoever had the old key may know
   /// `key`, so each new object gets its own. It needs store format 10.
   bool has_object_keys = false;
+  uint64_t first_sequence = 0;  // all messages before it are removed
+  /// Nothing: it has the layout of 0.3.0, or that release has changed it.
+  std::optional<ManifestRecord> manifest = {};
+
+  uint64_t next_token() const { return manifest ? manifest->next : 0; }
 
   /// The name becomes part of a path.
   bool is_valid() const {
@@ -58,6 +94,8 @@ struct OffloadFolder {
     field("claims", self.claims);
     field("recall", self.recall);
     field.Optional("object_keys", self.has_object_keys);
+    field.Optional("first_seq", self.first_sequence);
+    field.Optional("manifest", self.manifest);
   }
 };
 
@@ -68,6 +106,10 @@ struct OffloadChange {
   std::vector<uint64_t> dropped = {};  // ids
   std::vector<OffloadObject> added = {};
   int64_t time_ns = 0;
+  // These change OffloadRecord::removals, which also gets the files of the dropped objects.
+  std::vector<std::string> abandoned = {};  // own uploads that nothing will ever use
+  std::vector<std::string> deleted = {};
+  bool forgets_removals = false;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -75,6 +117,9 @@ struct OffloadChange {
     field("dropped", self.dropped);
     field("added", self.added);
     field("time", self.time_ns);
+    field("abandoned", self.abandoned);
+    field("deleted", self.deleted);
+    field("forgets_removals", self.forgets_removals);
   }
 };
 
@@ -83,13 +128,15 @@ struct OffloadRecord {
   using IsObject = void;
   OffloadFolder folder;
   std::string objects;  // as in wire.h and in Base64, since each checkpoint has thousands
-  uint64_t store = 0;   // the one that the claims are for: see ShardOffload::StoreIdentity()
+  uint64_t store = 0;   // the one that may own the folder: see ShardOffload::StoreIdentity()
+  std::vector<std::string> removals = {};  // sorted; no other file may be deleted
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("folder", self.folder);
     field("objects", self.objects);
     field("store", self.store);
+    field.Optional("removals", self.removals);
   }
 };
 
@@ -104,6 +151,7 @@ class OffloadState {
   bool is_malformed() const { return is_malformed_; }
   const OffloadFolder& folder() const { return record_.folder; }
   uint64_t store() const { return record_.store; }
+  const std::vector<std::string>& removals() const { return record_.removals; }
   /// In order, and without overlaps.
   const std::vector<OffloadObject>& objects() const { return objects_; }
   uint64_t up_to() const { return objects_.empty() ? 0 : objects_.back().last; }
@@ -116,21 +164,23 @@ class OffloadState {
   /// `store` is this one. A change that is not `recent` may come from the log of a copied store.
   void Apply(const OffloadChange& change, uint64_t store, bool is_recent);
   void OnErased(uint64_t sequence);
-  /// The claims so far stay in the bucket, for stores that the stream has left behind.
+  /// Makes this store count as a copy, for the sake of stores that the stream has left behind.
   void LeaveClaims() { record_.store = 1; }
 
   std::optional<OffloadRecord> Record() const;
   bool is_saved() const { return is_saved_; }
   /// Blocks may lose their bodies up to here.
-  uint64_t saved_up_to() const { return saved_up_to_; }
+  uint64_t saved_up_to() const;
   void OnSaved();
   /// It has not come from a durable checkpoint.
   void MarkUnsaved();
 
-  /// When another holder of this stream's claim would have spoken up; it is not stored.
+  /// Without a manifest: when another holder of this stream's claim would have spoken up; it is not
+  /// stored.
   uint64_t deletes_from_ms = UINT64_MAX;
 
  private:
+  void UpdateRemovals(const OffloadChange& change, const std::vector<std::string>& dropped);
   void OnListChanged();
 
   OffloadRecord record_;

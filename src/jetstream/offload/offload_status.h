@@ -16,6 +16,7 @@ struct OffloadStatus {
   std::string awaited_server = {};  // whose replica is not recalled yet
   std::string error = {};           // why uploads, reads or a recall stand still
   std::string cleanup_error = {};   // why objects are not deleted
+  bool is_attachable = false;       // the manifest has the key, so the bucket is a backup
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -27,6 +28,7 @@ struct OffloadStatus {
     field.Optional("awaited_server", self.awaited_server);
     field.Optional("error", self.error);
     field.Optional("cleanup_error", self.cleanup_error);
+    field.Optional("attachable", self.is_attachable);
   }
 };
 

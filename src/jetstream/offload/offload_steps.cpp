@@ -54,8 +54,12 @@ void OffloadSteps::List(const std::string& folder, const std::string& prefix,
   const auto names = std::make_shared<Names>();
   Call([=](bucket::Bucket& bucket) { return bucket.List(folder, prefix, *names); },
        [names, then = std::move(then)] { then(*names); });
-  constexpr uint64_t kListMs = 5000;
-  overdue_at_ms_ = now_ms() + kListMs + (prefix.empty() ? state().objects().size() : 0);
+  ExpectSoon(prefix.empty() ? state().objects().size() : 0);
+}
+
+void OffloadSteps::ExpectSoon(uint64_t more_ms) {
+  constexpr uint64_t kSoonMs = 5000;
+  overdue_at_ms_ = now_ms() + kSoonMs + more_ms;
 }
 
 void OffloadSteps::Record(OffloadChange change, Then then) {

@@ -33,6 +33,8 @@ class OffloadSteps final : public OffloadPart {
   // The actions.
   void Fail(std::string why);
   void Call(bucket::Workers::Run run, Then then);
+  /// After Call(), if that makes only a few small requests.
+  void ExpectSoon(uint64_t more_ms = 0);
   void List(const std::string& folder, const std::string& prefix,
             std::function<void(const Names&)> then);
   /// Until a majority has it, or the disk of a plain stream.

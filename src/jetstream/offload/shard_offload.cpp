@@ -6,6 +6,8 @@
 
 #include <absl/strings/str_cat.h>
 
+#include "jetstream/offload/listed_folder.h"
+#include "jetstream/offload/offload_plan.h"
 #include "jetstream/offload/offload_settings.h"
 #include "jetstream/shared/meta_state.h"
 #include "jetstream/strands.h"
@@ -28,6 +30,7 @@ ShardOffload::ShardOffload(EngineContext& engine)
       watch(engine, upkeep),
       cache(engine, reads),
       remover(engine),
+      rebuilder(engine),
       engine_(engine),
       started_ns_(engine.host.Now()) {}
 
@@ -78,6 +81,36 @@ void ShardOffload::InBackground(std::function<void()> work) {
 }
 
 uint64_t ShardOffload::NewId() { return engine_.random.Next() >> 1U | 1U; }
+
+uint64_t ShardOffload::NewOwner() { return NewId() >> 32U | 1U; }
+
+// Only 32 bits are random, so a large stream would get one twice.
+uint64_t ShardOffload::NewFileId(const OffloadState& state) {
+  const std::optional<ManifestRecord>& manifest = state.folder().manifest;
+  for (;;) {
+    const uint64_t id = manifest ? UploadId(manifest->owner, engine_.random.Next()) : NewId();
+    if (std::ranges::count(state.objects(), id, &OffloadObject::id) == 0) return id;
+  }
+}
+
+OffloadFolder ShardOffload::NewFolder() {
+  constexpr size_t kNameBytes = 16;
+  OffloadFolder folder = {RandomHex(kNameBytes), NewObjectKey(), {NewId()}};
+  if (ServersWithoutManifests().empty()) folder.manifest = {.owner = NewOwner(), .next = NewId()};
+  return folder;
+}
+
+std::string ShardOffload::ServersWithoutManifests() const {
+  return engine_.registry->ServersWithout(engine_, &ServerRecord::has_manifests);
+}
+
+size_t ShardOffload::ObjectBytes() const {
+  return UploadLimits::Of(engine_.settings.block_bytes, 0, UploadBytes(), 1).most_bytes;
+}
+
+size_t ShardOffload::ObjectsInMemory() const {
+  return UploadLimits::Of(engine_.settings.block_bytes, 0, UploadBytes(), kUploadsMax).objects;
+}
 
 size_t ShardOffload::UploadBytes() const {
   const base::MemoryGuard& memory = engine_.host.Memory();

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <string>
 
 #include "bucket/workers.h"
 #include "jetstream/api_error.h"
 #include "jetstream/offload/bucket_watch.h"
 #include "jetstream/offload/chunk_cache.h"
 #include "jetstream/offload/folder_remover.h"
+#include "jetstream/offload/stub_rebuilder.h"
 #include "store/store_format.h"
 
 namespace martlet::jetstream {
@@ -41,11 +43,22 @@ class ShardOffload {
   void InBackground(std::function<void()> work);
   /// Not 0, and JSON can hold it.
   uint64_t NewId();
+  /// For a ManifestRecord.
+  uint64_t NewOwner();
+  /// For an upload into that folder.
+  uint64_t NewFileId(const OffloadState& state);
+  /// With a manifest, unless a server needs an upgrade for that.
+  OffloadFolder NewFolder();
+  /// Their names, with commas.
+  std::string ServersWithoutManifests() const;
+  /// The size of a full object, and of the messages for which one file has stubs.
+  size_t ObjectBytes() const;
+  /// How many of those a restore or an attach may hold.
+  size_t ObjectsInMemory() const;
   /// What uploads may hold in memory.
   size_t UploadBytes() const;
 
-  // Separate, so that no replay, upload, deletion or check of an object delays the check of a
-  // claim.
+  // Separate, so that no replay, upload, deletion or check of an object delays a manifest.
   bucket::Workers reads;
   bucket::Workers uploads;
   bucket::Workers upkeep;
@@ -53,6 +66,7 @@ class ShardOffload {
   BucketWatch watch;
   ChunkCache cache;
   FolderRemover remover;
+  StubRebuilder rebuilder;
   /// The first of these streams has the memory for uploads.
   std::list<Context*> uploaders;
   /// How many streams have the bodies of a block in memory for a recall.

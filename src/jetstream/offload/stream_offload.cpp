@@ -129,6 +129,7 @@ std::optional<OffloadStatus> StreamOffload::StatusOf(const Context& context) {
     if (status.is_recalling) status.awaited_server = own->leader_->awaited_server();
     status.error = own->leader_->Error();
     status.cleanup_error = own->leader_->CleanupError();
+    status.is_attachable = own->leader_->is_attachable();
   }
   if (status.error.empty()) status.error = own->mover_.error();
   if (status.error.empty()) status.error = own->reader_.error();

@@ -42,6 +42,7 @@ struct ServerRecord {
   uint64_t joined_revision = 0;  // when its store last became a member; 0.2.0 drops it
   bool has_offload = false;      // it has a bucket
   bool has_object_keys = false;  // it reads objects with keys of their own; 0.3.0 does not
+  bool has_manifests = false;    // in the folders of its bucket; likewise
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -60,6 +61,7 @@ struct ServerRecord {
     field.Optional("joined", self.joined_revision);
     field.Optional("has_offload", self.has_offload);
     field.Optional("has_object_keys", self.has_object_keys);
+    field.Optional("has_manifests", self.has_manifests);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };

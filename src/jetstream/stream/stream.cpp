@@ -157,10 +157,7 @@ void Stream::EndTurn() {
 std::string Stream::Load(const std::vector<ConsumerRecord>& consumers, uint64_t ids_up_to) {
   const std::string label = "stream '" + Label() + "'";
   const int64_t began = context_.now();
-  if (!storage_.Load()) {
-    return storage_.damage().locked ? "a block is encrypted with another key, or was changed"
-                                    : context_.disk->error();
-  }
+  if (std::string error = storage_.Load(); !error.empty()) return error;
   if (std::string error = TakeOver(consumers, ids_up_to); !error.empty()) return error;
   const std::chrono::nanoseconds took(context_.now() - began);
   context_.host.Report(base::LogLevel::kInfo,

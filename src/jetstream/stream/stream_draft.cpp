@@ -9,6 +9,7 @@
 #include "jetstream/rfc3339.h"
 #include "jetstream/stream/log_settings.h"
 #include "json/writer.h"
+#include "store/log_stubs.h"
 #include "store/subject_filter.h"
 #include "subject/filter_tree.h"
 
@@ -42,14 +43,27 @@ StreamDraft::~StreamDraft() {
 std::string StreamDraft::Add(const store::StoredMessage& message) {
   const std::string name = "message sequence " + std::to_string(message.sequence);
   if (!IsSubject(message.subject)) return name + " has an invalid subject";
-  const uint64_t last = log_->state().last_sequence;
+  const uint64_t last = std::max(log_->state().last_sequence, last_stub_);
   if (message.sequence <= last || message.sequence > kSequenceMax) return name + " out of order";
+  if (keep_) {
+    keep_(message);
+    stubs_.Add(message);
+    last_stub_ = message.sequence;
+    return {};
+  }
   if (message.sequence > last + 1) log_->SkipTo(message.sequence - 1, message.time_ns);
   log_->Append(message.subject, message.headers, message.body, message.time_ns);
   return {};
 }
 
+void StreamDraft::AppendStubs() {
+  if (stubs_.empty()) return;
+  store::LogStubs(*log_).Append(stubs_.Views(), SIZE_MAX, std::exchange(continues_block_, true));
+  stubs_ = {};
+}
+
 void StreamDraft::Reach(uint64_t sequence, int64_t time_ns) {
+  AppendStubs();
   const uint64_t last = log_->state().last_sequence;
   if (sequence > last && sequence <= kSequenceMax) log_->SkipTo(sequence, time_ns);
 }
@@ -209,7 +223,8 @@ bool StreamDraft::Finish(const std::string& account, int64_t created_ns) {
       if (!checkpoint(i).SyncBoth()) return false;
     }
     // This also syncs the names of those files.
-    if (!files_->Save({account, created_ns, config_}) || !files_->Finish()) return false;
+    if (!files_->Save({account, created_ns, config_, std::nullopt, offload_}) || !files_->Finish())
+      return false;
   }
   finished_ = true;
   return true;

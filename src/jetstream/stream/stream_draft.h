@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "archive/consumer_state.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/fields.h"
+#include "jetstream/offload/stub_list.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream/stream_files.h"
@@ -42,9 +44,25 @@ class StreamDraft {
   /// Once, before all else. False: the disk says why.
   bool Begin() { return files_ == nullptr || files_->MakeUnfinished(); }
 
+  /// REQUIRES: it is in files.
+  const std::string& id() const { return files_->id(); }
   const StreamConfig& config() const { return config_; }
   const store::LogState& state() const { return log_->state(); }
   const store::MessageLog& log() const { return *log_; }
+
+  /// Add() then passes each message to `keep`, and the log gets its stub with the next Commit() or
+  /// Reach(). A null one ends that, before the first message.
+  void KeepOnlyStubs(std::function<void(const store::StoredMessage&)> keep) {
+    keep_ = std::move(keep);
+  }
+  /// The next stub begins a block.
+  void EndStubBlock() {
+    AppendStubs();
+    continues_block_ = false;
+  }
+  /// Where the bodies are. Before Finish().
+  void set_offload(std::optional<OffloadRecord> record) { offload_ = std::move(record); }
+  const std::optional<OffloadRecord>& offload() const { return offload_; }
 
   /// Adds a message and returns an empty text, or the reason for refusing it. It must follow all
   /// earlier ones; sequences in between count as removed.
@@ -71,7 +89,10 @@ class StreamDraft {
   uint64_t CountWithoutInterest() const;
 
   /// Writes the content so far. If it returns false, the disk has the reason.
-  bool Commit() { return log_->Commit(false); }
+  bool Commit() {
+    AppendStubs();
+    return log_->Commit(false);
+  }
   /// Puts all where a start finds it. False: the disk says why.
   bool Finish(const std::string& account, int64_t created_ns);
 
@@ -80,6 +101,7 @@ class StreamDraft {
   std::unique_ptr<store::MessageLog> TakeLog() { return std::move(log_); }
 
  private:
+  void AppendStubs();
   uint64_t StartOf(const ConsumerConfig& config, int64_t created_ns) const;
 
   StreamConfig config_;
@@ -87,6 +109,11 @@ class StreamDraft {
   std::unique_ptr<store::MessageLog> log_;
   std::vector<ConsumerRecord> consumers_;
   std::set<std::string, std::less<>> consumer_names_;
+  std::function<void(const store::StoredMessage&)> keep_;
+  bool continues_block_ = false;
+  StubList stubs_;
+  uint64_t last_stub_ = 0;
+  std::optional<OffloadRecord> offload_;
   bool finished_ = false;
 };
 

@@ -69,10 +69,19 @@ void StreamStorage::OnLoaded() {
   housekeeper_.OnLoaded();
 }
 
-bool StreamStorage::Load() {
+std::string StreamStorage::Load() {
   const std::string label = "stream '" + stream_.Label() + "'";
   const store::LoadReport& report = damage_ = log_.Load(context_.engine.LoadScratchBytes());
-  if (report.unreadable) return false;
+  if (report.locked) return "a block is encrypted with another key, or was changed";
+  if (report.unreadable) return context_.disk->error();
+  // The removals of limits are not synced, and those of a purge can be lost to damage.
+  if (const uint64_t first = offload_.folder().first_sequence;
+      log_.state().messages > 0 && log_.state().first_sequence < first)
+    Perform(op::RemoveBelow{first});
+  if (std::string waits = context_.engine.offload->rebuilder.Check(files_->id(), offload_, log_,
+                                                                   report.lost_ranges);
+      !waits.empty())
+    return waits;
   if (report.damaged_bytes > 0) {
     context_.host.Report(base::LogLevel::kWarning, "  Passed over " +
                                                        std::to_string(report.damaged_bytes) +
@@ -86,7 +95,7 @@ bool StreamStorage::Load() {
                              std::to_string(report.lost.front()) +
                              " on; the stream's info lists them");
   }
-  return true;
+  return {};
 }
 
 bool StreamStorage::LoadIds(RecentIds* ids) {

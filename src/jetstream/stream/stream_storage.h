@@ -58,8 +58,9 @@ class StreamStorage {
 
   /// Follows the stream's current configuration.
   void Configure();
-  /// Reads the log from its files and reports damage. Once, after a start.
-  bool Load();
+  /// Reads the log from its files and reports damage. Once, after a start. Returns why the stream
+  /// cannot run, or an empty text.
+  std::string Load();
   /// After that; see IdFiles::Load().
   bool LoadIds(RecentIds* ids);
   /// The stream has got ids from an upgrade, whose messages may have gone without leaving them
@@ -90,6 +91,8 @@ class StreamStorage {
   template <class Op>
   void Perform(const Op& operation) {
     if constexpr (std::is_same_v<Op, op::Erase>) EraseOffloaded(operation.sequence);
+    if constexpr (std::is_same_v<Op, op::Remove>)
+      inner_removals_ += operation.sequence > log_.state().first_sequence ? 1 : 0;
     OperationTarget(log_, positions_)(operation);
     if constexpr (std::is_same_v<Op, op::Erase>) erases_ |= !log_.is_erased();
     if constexpr (std::is_same_v<Op, op::Remove>)
@@ -99,6 +102,8 @@ class StreamStorage {
     Change();
   }
   void Change() { changed_ = files_ != nullptr; }
+  /// Of messages other than the first, in this run.
+  uint64_t inner_removals() const { return inner_removals_; }
   bool is_changed() const { return changed_; }
   /// Asks for a commit that puts into the files what only the journal has.
   void WantWrites() {
@@ -165,6 +170,7 @@ class StreamStorage {
   SourcePositions positions_;
   std::unique_ptr<IdFiles> id_files_;  // null without files
   uint64_t removed_up_to_ = 0;         // the highest sequence that this run has removed
+  uint64_t inner_removals_ = 0;
   OffloadState offload_;
   Housekeeper housekeeper_{context_, *this};
   StreamCache::Entry cached_{context_.engine.cache, context_, log_};

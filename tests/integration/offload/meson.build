@@ -1,7 +1,7 @@
 # Streams with a bucket. Only offload-s3 needs MinIO (tools/install-minio).
 if is_variable('martlet_server') and is_variable('data_cli')
   foreach backend : cluster_backends
-    foreach name : has_replication ? ['single', 'replicas'] : ['single']
+    foreach name : has_replication ? ['single', 'replicas', 'folders'] : ['single']
       test('offload-' + name + '-' + backend, python3,
         args: pytest + ['--martlet', data_cli, '--backends', backend, files('test_offload_' + name + '.py')],
         suite: 'integration', priority: 1)

@@ -1,4 +1,5 @@
 """A stream S whose messages move to a bucket."""
+import re
 import subprocess
 
 from harness import wait_for
@@ -57,6 +58,27 @@ def objects(bucket):
     return sorted(bucket.glob("*/data-*"))
 
 
+def files(bucket):
+    return {str(path.relative_to(bucket)): path.read_bytes() for path in bucket.glob("*/*")}
+
+
+def run(martlet, server, *words):
+    return subprocess.run([*martlet, "-s", f"nats://app:app@127.0.0.1:{server.port}", *words],
+                          capture_output=True, text=True, timeout=120, check=False)
+
+
+def offload(martlet, server, action, *words):
+    return run(martlet, server, "offload", action, "-c", server.config_path, *words)
+
+
+def advice(server, app, field="error"):
+    return re.search("run 'martlet ([^']+)'", status(app)[field])[1].replace("FILE", server.config_path).split()
+
+
+def run_advice(martlet, server, app, *more):
+    return run(martlet, server, *advice(server, app), *more)
+
+
 def block_bytes(store):
     try:
         return sum(path.stat().st_size for path in store.glob("martlet/streams/*/*.log"))
@@ -70,6 +92,5 @@ def restart(server):
 
 
 def recall(martlet, server):
-    done = subprocess.run([*martlet, "-s", f"nats://app:app@127.0.0.1:{server.port}", "stream", "recall", "S"],
-                          capture_output=True, text=True, timeout=120, check=False)
+    done = run(martlet, server, "stream", "recall", "S")
     assert done.returncode == 0 and "messages of S are local" in done.stdout, done.stdout + done.stderr

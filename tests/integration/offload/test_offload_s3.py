@@ -45,7 +45,24 @@ def test_a_stream_goes_to_s3_and_its_deletion_reads_all_pages(server, minio):
     assert "<Key>" in signed_curl(query + "data").stdout
     app.change("STREAM.DELETE.S")
     wait_for(lambda: "<KeyCount>0<" in signed_curl(query + "data").stdout, "the objects on the second page go")
+    wait_for(lambda: "<KeyCount>0<" in signed_curl(query + "manifest").stdout, "the manifest goes")
     assert "<KeyCount>1000<" in signed_curl(query).stdout
+
+
+def test_a_folder_in_s3_is_listed_and_attached(server, martlet, minio, monkeypatch):
+    config = s3_config(*minio, "s3://streams/lost").replace("offload {", "key: k, offload {")
+    lost = server(config=config, env=WITH_KEYS)
+    app = o.SingleClient(lost)
+    sent = o.offloaded_stream(app)
+    status = o.status(app)
+    assert "cleanup_error" not in status
+    lost.kill()
+    new = server(config=config, env=WITH_KEYS)
+    for name, value in WITH_KEYS.items():
+        monkeypatch.setenv(name, value)
+    assert o.offload(martlet, new, "list").stdout.startswith(status["folder"])
+    assert o.offload(martlet, new, "attach", status["folder"]).returncode == 0
+    assert o.SingleClient(new).messages("S") == sent
 
 
 def test_a_wrong_key_is_replaced_by_a_session_without_a_reload(server, minio, tmp_path):

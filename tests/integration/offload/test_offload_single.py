@@ -1,8 +1,6 @@
 """A single server with a directory as its bucket."""
 import os
 import pathlib
-import re
-import shutil
 import subprocess
 
 import pytest
@@ -13,21 +11,6 @@ from harness import PATIENCE_SECONDS, wait_for
 from replicated import flip_byte
 from roaming_client import SECOND_NS, error_code
 from upgrades import upgrade
-
-
-@pytest.fixture
-def bucket(tmp_path):
-    (tmp_path / "bucket").mkdir()
-    return tmp_path / "bucket"
-
-
-@pytest.fixture
-def start(server, backend, bucket, tmp_path):
-    def started(more="", store="store", **options):
-        own = server("--io_backend", backend, config=o.config_with(o.block_for(bucket) + "\n" + more, tmp_path / store),
-                     **options)
-        return own, o.SingleClient(own)
-    return started
 
 
 @pytest.mark.parametrize(("more", "compression"), [("", "none"), ("key: k, shards: 3, sync_interval: 1m", "s2")])
@@ -195,51 +178,6 @@ def test_a_bucket_that_hangs_holds_up_neither_acks_nor_a_stop(start, bucket):
     assert app.put("S.a") == 31
     assert "not answered" in app.take(get, PATIENCE_SECONDS).json()["error"]["description"]
     assert own.end() == 0
-
-
-def test_a_copy_of_the_store_deletes_nothing_of_the_original(start, bucket, tmp_path):
-    own, app = start()
-    sent = o.offloaded_stream(app)
-    assert own.end() == 0
-    claims = set(bucket.glob("*/claim-*"))
-    shutil.copytree(tmp_path / "store", tmp_path / "copy")
-    _, other = start(store="copy")
-    assert other.messages("S") == sent
-    other.change("STREAM.PURGE.S")
-    o.wait_for_error(other, "another copy", "cleanup_error")
-    other.change("STREAM.DELETE.S")
-    wait_for(lambda: set(bucket.glob("*/claim-*")) == claims, "the copy takes only its own claim back")
-    own.start()
-    assert app.messages("S") == sent
-
-
-def test_the_advised_command_removes_only_the_claim_of_the_former_store(start, martlet, bucket, tmp_path):
-    own, app = start()
-    sent = o.offloaded_stream(app)
-    assert own.end() == 0
-    shutil.copytree(tmp_path / "store", tmp_path / "new-disk")
-    moved, app = start(store="new-disk")
-    o.wait_for_error(app, "another copy", "cleanup_error")
-    advice = re.search(r"run 'martlet ([^']+)'", o.status(app)["cleanup_error"])[1]
-    *command, former = advice.replace("FILE", moved.config_path).split()
-
-    def files(prefix=""):
-        return {str(path.relative_to(bucket)) for path in bucket.glob(f"*/{prefix}*")}
-
-    def confirm(*claims):
-        return subprocess.run([*martlet, *command, *claims], capture_output=True, text=True, check=False)
-
-    before = files()
-    (present,) = files("claim-") - {former}
-    for other, error in [(present, "no claim would be left"), (former + "0", "the bucket has no"),
-                         (min(files("data-")), "is no claim"), ("../bucket/" + present, "is no claim")]:
-        done = confirm(former, other)
-        assert done.returncode != 0 and error in done.stderr
-    assert before <= files()
-    assert confirm(former).returncode == 0
-    assert before - files() == {former}
-    wait_for(lambda: "cleanup_error" not in o.status(app), "the next check of claims", seconds=30 + PATIENCE_SECONDS)
-    assert app.messages("S") == sent
 
 
 def test_after_an_upgrade_and_encryption_a_recall_lowers_the_format(start, martlet, bucket, tmp_path):

@@ -395,7 +395,7 @@ CASES = {
         "instance_role": (None, "true", "JetStreamOffload"),
         "virtual_hosted": (None, "true", "JetStreamOffload"),
         "server_side_encryption": (None, "AES256", "JetStreamOffload"),
-        "kms_key_id": (None, "k", "JetStreamOffload"),
+        "kms_key_id": (None, "k", "JetStreamOffload", 'server_side_encryption: "aws:kms"'),
         "ca_file": (None, "f", "JetStreamOffload"),
         "cache": (None, "8MB", "JetStreamOffload"),
     },

@@ -18,6 +18,7 @@ FEATURE_TEXTS = {
     "upgrades by request": b"reserved for another upgrade of the cluster",
     "work queues": b"martlet.order_by",
     "offloading": b"martlet.offload_recall",
+    "manifests": b"claim-manifest",
 }
 
 

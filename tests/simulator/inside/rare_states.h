@@ -30,6 +30,10 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a cold block is loaded",
     "a journal is replayed",
     "a sweep finds unused objects",
+    "a store only reads its folder",
+    "a store follows the manifest",
+    "stubs are rebuilt",
+    "blocks of stubs are joined",
 });
 
 /// Until the server on that host reaches any of them.

@@ -137,22 +137,25 @@ WRAP(mkdirat, int, int fd, const char* path) {
 }
 
 WRAP(linkat, int, int from_fd, const char* from, int to_fd, const char* to) {
-  Disk().AwaitDisk();
+  if (FailsInBucket(to)) return ToErrno(-EIO);
+  Disk(to).AwaitDisk();
   Inode* const inode = PlaceAt(from_fd, from).inode;
   const FileSystem::Place place = PlaceAt(to_fd, to);
-  if (const int error = inode == nullptr ? -ENOENT : CheckNew(Disk(), place)) return ToErrno(error);
-  Disk().SetNames({{place, inode}});
+  if (const int error = inode == nullptr ? -ENOENT : CheckNew(Disk(to), place))
+    return ToErrno(error);
+  Disk(to).SetNames({{place, inode}});
   return 0;
 }
 
 WRAP(renameat, int, int from_fd, const char* from, int to_fd, const char* to) {
-  Disk().AwaitDisk();
+  if (FailsInBucket(to)) return ToErrno(-EIO);
+  Disk(to).AwaitDisk();
   const FileSystem::Place source = PlaceAt(from_fd, from);
   const FileSystem::Place target = PlaceAt(to_fd, to);
   if (source.inode == nullptr || target.directory == nullptr) return ToErrno(-ENOENT);
   if (source.inode == target.inode) return 0;
   if (target.inode != nullptr && !target.inode->entries.empty()) return ToErrno(-ENOTEMPTY);
-  Disk().SetNames({{source, nullptr}, {target, source.inode}});
+  Disk(to).SetNames({{source, nullptr}, {target, source.inode}});
   return 0;
 }
 
@@ -188,8 +191,11 @@ WRAP(fsync, int, int fd) {
 
 WRAP(fdatasync, int, int fd) { return ::fsync(fd); }
 WRAP(sync_file_range, int) { return 0; }
-// A host runs one server at a time.
-WRAP(flock, int) { return 0; }
+// A host runs one server at a time, so only the bucket needs locks.
+WRAP(flock, int, int fd) {
+  const std::shared_ptr<DiskFile> file = FileAt<DiskFile>(fd);
+  return file == nullptr || &file->disk() == &Disk() || file->Lock() ? 0 : ToErrno(-EWOULDBLOCK);
+}
 
 WRAP(statvfs, int, const char*, struct statvfs* space) { return Space(space); }
 WRAP(statvfs64, int, const char*, struct statvfs* space) { return Space(space); }

@@ -19,6 +19,7 @@ struct Inode {
   uint64_t number = 0;
   bool is_directory = false;
   int links = 0;
+  const File* locked_by = nullptr;
   Time modified = 0;
   std::map<std::string, Inode*, std::less<>> entries;
   uint64_t size = 0;
@@ -91,6 +92,14 @@ class DiskFile final : public File {
   int64_t Resize(uint64_t bytes) override;
   struct stat Stat() const override {
     return inode_.Stat();
+  }
+  /// Until it is closed. False: another one has the lock.
+  bool Lock() {
+    if (inode_.locked_by == nullptr) inode_.locked_by = this;
+    return inode_.locked_by == this;
+  }
+  void Close() override {
+    if (inode_.locked_by == this) inode_.locked_by = nullptr;
   }
   /// Of a directory. Null at its end.
   const std::string* NextName();

@@ -69,29 +69,9 @@ class StoreAccidents {
     for (const Node* const node : nodes_) NoteCause(cause, node->host, kNever);
   }
 
-  // With `confirm_stores` it would wait for the operator.
-  void StartEmpty(Node& node) {
-    EmptyStore(node.host);
-    if (absl::StrContains(node.config, "confirm_stores: true")) {
-      node.Start();
-      Sleep(chance_.Between(kSecond, 5 * kSecond));
-      node.Stop(SIGTERM);
-      node.host.disk.Install(
-          "/store/martlet/" + store::Confirmation{(kEpoch + Now()) / kSecond}.FileName(), "");
-    }
-    node.Start();
-  }
-
-  // docs/replication.md: "Empty servers whose routes name only each other look like a new cluster."
+  void StartEmpty(Node& node) { StartEmptyStores(world_, chance_, {&node}); }
   void StartMajorityEmpty() {
-    Node* const seed = world_.deployment.seed;
-    if (std::ranges::count(Majority(), seed) > 0) {
-      StartEmpty(*seed);
-      Sleep(kTimeout);  // until the others have reconnected
-    }
-    for (Node* const node : Majority()) {
-      if (node != seed) StartEmpty(*node);
-    }
+    StartEmptyStores(world_, chance_, {Majority().begin(), Majority().end()});
   }
 
   void AwaitReplicas() {
@@ -313,7 +293,29 @@ class StoreAccidents {
                          static_cast<int>(nodes_.size())};
 };
 
+// With `confirm_stores` it would wait for the operator.
+void StartEmptyStore(Node& node, Chance& chance) {
+  EmptyStore(node.host);
+  if (absl::StrContains(node.config, "confirm_stores: true")) {
+    node.Start();
+    Sleep(chance.Between(kSecond, 5 * kSecond));
+    node.Stop(SIGTERM);
+    node.host.disk.Install(
+        "/store/martlet/" + store::Confirmation{(kEpoch + Now()) / kSecond}.FileName(), "");
+  }
+  node.Start();
+}
+
 }  // namespace
+
+// docs/replication.md: "Empty servers whose routes name only each other look like a new cluster."
+void StartEmptyStores(const World& world, Chance& chance, std::vector<Node*> nodes) {
+  if (nodes.size() > 1 && std::erase(nodes, world.deployment.seed) > 0) {
+    StartEmptyStore(*world.deployment.seed, chance);
+    Sleep(kTimeout);  // until the others have reconnected
+  }
+  for (Node* const node : nodes) StartEmptyStore(*node, chance);
+}
 
 void RunStores(World& world, Chance& chance) { StoreAccidents(world, chance).Run(); }
 

@@ -31,6 +31,9 @@ void RunRights(World& world, Chance& chance);
 void RunUnsynced(World& world, Chance& chance);
 /// In the place of all others, and of their faults.
 void RunStores(World& world, Chance& chance);
+void RunFolders(World& world, Chance& chance);
+/// Whether it names one of these two.
+inline bool IsAccidents(std::string_view name) { return name == "stores" || name == "folders"; }
 
 struct Workload {
   const char* name;
@@ -57,7 +60,7 @@ inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub
                                                             {"schedules", RunSchedules},
                                                             {"rights", RunRights}});
 
-/// Null: there is none, as for `stores` and `unsynced`.
+/// Null: there is none, as for accidents and `unsynced`.
 inline const Workload* FindWorkload(std::string_view name) {
   const auto* const found = std::ranges::find(kWorkloads, name, &Workload::name);
   return found == kWorkloads.end() ? nullptr : found;
@@ -70,6 +73,9 @@ void CreateStream(World& world, Chance& chance, const World::Stream& stream, int
 std::vector<Message> ReadStream(World& world, Chance& chance, const std::string& name,
                                 const std::string& consumer = "replay",
                                 const std::string& fields = {});
+
+/// Servers that are down lose their stores, and start.
+void StartEmptyStores(const World& world, Chance& chance, std::vector<Node*> nodes);
 
 /// As in a request, on a clock that has not jumped.
 std::string TimeOfDay(Time time);

@@ -103,14 +103,48 @@ TEST(OffloadFolder, TellsOwnNamesFromThoseOfOthers) {
   OffloadFolder folder = {"a", "", {1}};
   for (uint64_t claim = 2; claim <= 100; ++claim) AddClaim(claim, {ClaimName(1)}, folder);
   EXPECT_LT(folder.claims.size(), 20);
-  const OffloadObject used = {1, 5, 7};
-  const ListedFolder listed({ClaimName(1), ClaimName(100), ClaimName(500), ObjectName(used),
-                             ObjectName({1, 5, 8}), "notes", "data-1/../x"},
-                            folder, {&used, 1});
+  const ListedClaims listed({ClaimName(1), ClaimName(100), ClaimName(500), "notes", "claim-1/../x"},
+                            folder);
   EXPECT_TRUE(listed.has_own_claim);
   EXPECT_EQ(listed.old_claims, std::vector{ClaimName(1)});
   EXPECT_EQ(listed.foreign_claim, ClaimName(500));
-  EXPECT_EQ(listed.unused, std::vector{ObjectName({1, 5, 8})});
+}
+
+TEST(OffloadFolder, HasAbandonedOnlyTheUploadsOfItsRecordedOwner) {
+  OffloadFolder folder = {
+      .name = "a", .key = "", .claims = {1}, .manifest = ManifestRecord{.owner = 9}};
+  const OffloadObject used = {1, 5, UploadId(9, 1)};
+  const OffloadObject dropped = {6, 7, UploadId(9, 2)};
+  const std::string own = ObjectName({8, 9, UploadId(9, 3)});
+  OffloadState state;
+  state.Apply({folder, {}, {used, dropped}}, 10, true);
+  state.Apply({folder, {dropped.id}}, 10, true);
+  EXPECT_EQ(state.removals(), std::vector{ObjectName(dropped)});
+  const std::vector<std::string> names = {ObjectName(used),
+                                          ObjectName(dropped),
+                                          own,
+                                          own + "/../x",
+                                          ObjectName({8, 9, UploadId(8, 3)}),
+                                          ManifestPartName(4, 1),
+                                          ManifestPartName(5, 1),
+                                          kManifestName,
+                                          kPermanentClaim,
+                                          ClaimName(2)};
+  EXPECT_EQ(AbandonedUploads(names, state), std::vector{own});
+  EXPECT_EQ(ObsoleteFiles(names, folder, 5), std::vector{ManifestPartName(4, 1)});
+}
+
+TEST(OffloadState, KeepsAnObjectWhoseRowIsReplaced) {
+  const OffloadFolder folder = {"a", "", {1}};
+  const OffloadObject before = {.first = 1, .last = 5, .id = 7, .removals_id = 1};
+  OffloadObject after = before;
+  after.removals_id = 2;
+  OffloadState state;
+  state.Apply({folder, {}, {before}}, 10, true);
+  state.OnErased(3);
+  state.Apply({folder, {7}, {after}}, 10, true);
+  EXPECT_TRUE(state.has_erased());
+  EXPECT_EQ(state.removals(), std::vector{RemovalsName(before)});
 }
 
 TEST(OffloadState, StaysThatOfTheOriginalWhileACopyReplaysItsLog) {

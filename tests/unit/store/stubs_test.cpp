@@ -26,16 +26,17 @@ class Stubs : public Paging {
     return log;
   }
 
-  bool Toggle(MessageLog& log, LogBlock& block, Disk& disk) {
+  bool Toggle(MessageLog& log, LogBlock& block, Disk& disk, uint64_t joined_bytes) {
     LogStubs stubs(log);
     if (!stubs.IsAtRest(block) || block.messages == 0) return true;
-    if (block.has_stubs) {
+    if (block.has_stubs && joined_bytes == 0) {
       std::string records;
       for (StoredMessage one; model_->Read(block.Next(one.sequence + 1), one);)
         AppendRecord(one, std::nullopt, records);
       return stubs.Restore(block, records);
     }
-    LogStubs::Draft draft = stubs.Begin(block);
+    LogStubs::Draft draft = stubs.Begin(block, stubs.LastToJoin(block, UINT64_MAX, joined_bytes));
+    joins_ += draft.messages > block.messages ? 1 : 0;
     while (draft.next != 0) {
       if (!stubs.Continue(draft, 500)) return false;
     }
@@ -48,7 +49,8 @@ class Stubs : public Paging {
     const LogBlocks& blocks = LogStubs(log).blocks();
     for (size_t at = 0; at < blocks.size() && !disk.is_dead(); ++at) {
       ASSERT_TRUE(random.Below(blocks[at].has_stubs ? 6 : 2) != 0 ||
-                  Toggle(log, blocks[at], disk) || disk.is_dead());
+                  Toggle(log, blocks[at], disk, blocks.BlockBytes() * 2 * random.Below(3)) ||
+                  disk.is_dead());
     }
   }
 
@@ -62,6 +64,7 @@ class Stubs : public Paging {
     model_ = OpenUnpaged(model_disk_.emplace(0));
   }
 
+  size_t joins_ = 0;
   std::optional<SimulatedDisk> model_disk_;
   std::unique_ptr<MessageLog> model_;
 };
@@ -91,6 +94,7 @@ TEST_P(Stubs, ChangeNoAnswerThroughRemovalsAndStarts) {
     }
   }
   EXPECT_GT(offloaded, 0);
+  EXPECT_GT(joins_, 0);
 }
 
 TEST_P(Stubs, SurviveAPowerCutAtEachStep) {
@@ -125,8 +129,8 @@ TEST_P(Stubs, AreCopiedAndErasedInTheLastBlock) {
     stubs.back().subject = model_->SubjectOf(one.sequence)->text();
   }
   auto log = OpenWithReader(disk);
-  LogStubs(*log).Append(std::span(stubs).first(100));
-  LogStubs(*log).Append(stubs);
+  LogStubs(*log).Append(std::span(stubs).first(100), 4096);
+  LogStubs(*log).Append(stubs, 4096, /*continues=*/true);
   log->PlanErasure(301);
   ASSERT_TRUE(log->Remove(301) && model_->Remove(301) && log->Commit(true));
   EXPECT_FALSE(AnyFileHas(disk, "private"));

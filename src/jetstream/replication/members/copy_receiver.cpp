@@ -146,6 +146,19 @@ bool CopyReceiver::MakeRoom(const note::Copy& copy) {
   return replica_.files.NoteDisk(store.Save(false));
 }
 
+// A move can wait. The replacement of a lost replica cannot, and needs no bucket.
+bool CopyReceiver::MayTakeFolder(const std::string& folder) {
+  const auto assignment = cluster_.state().Find(replica_.key());
+  const bool is_move = assignment != nullptr && replica_.group().applied().index == 0 &&
+                       std::ranges::any_of(assignment->leaving, [&](const Peer& peer) {
+                         return cluster_.servers().IsOnline(peer.server());
+                       });
+  if (is_move && move_check_ == nullptr) move_check_ = std::make_unique<MoveCheck>(strand_, folder);
+  if (is_move && !move_check_->Passes()) return false;
+  move_check_.reset();
+  return true;
+}
+
 bool CopyReceiver::Take(note::Copy copy) {
   ReplicaStore& target = copying_->draft ? *copying_->draft : replica_.store();
   if (!copying_->draft) {
@@ -159,6 +172,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   if (!target.AddCopied(copy.messages) || !replica_.files.NoteDisk(target.Write())) return false;
   if (!copy.rest) return true;
   if (!copy.rest->replica || copy.rest->created_ns != replica_.store().created_ns()) return false;
+  if (copy.rest->offload && !MayTakeFolder(copy.rest->offload->folder.name)) return false;
   ReplicaRecord& head = *copy.rest->replica;
   const raft::Position position = head.member.position();
   if (head.member.group != replica_.group().id() ||

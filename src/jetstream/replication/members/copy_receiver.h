@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
+#include "jetstream/offload/move_check.h"
 #include "jetstream/replication/members/copy_pace.h"
 #include "jetstream/replication/replica/replica_part.h"
 #include "jetstream/replication/replica/replica_store.h"
@@ -59,10 +61,12 @@ class CopyReceiver : private ReplicaPart {
   bool SaveCopiedIndex(uint64_t index);
   bool MakeRoom(const note::Copy& copy);
   void AwaitMemory();
+  bool MayTakeFolder(const std::string& folder);
   bool Take(note::Copy copy);
 
   std::optional<Copying> copying_;
   std::optional<raft::Position> install_;
+  std::unique_ptr<MoveCheck> move_check_;
   bool is_large_ = false;   // a small copy has not been enough
   bool gives_way_ = false;  // in its next turn, because one may be under way
   bool has_warned_ = false;

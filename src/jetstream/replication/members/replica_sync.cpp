@@ -8,6 +8,7 @@
 #include "jetstream/api/cluster_requests.h"
 #include "jetstream/engine/stream_loader.h"
 #include "jetstream/journal_keeper.h"
+#include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/meta/lost_streams.h"
 #include "jetstream/replication/replica/replica.h"
@@ -202,7 +203,9 @@ class ReplicaSync {
 
   Synced Rejoin(Replica& replica) {
     if (IsSeed()) replica.ApplyWholeLog();
-    if (IsSeed()) replica.store().offload().LeaveClaims();
+    // A manifest tells by itself whether the lost members have gone further.
+    if (OffloadState& offload = replica.store().offload(); IsSeed() && !offload.folder().manifest)
+      offload.LeaveClaims();
     ReplicaRecord head = replica.store().head();
     // The lost members may have answered more than this one holds.
     if (IsSeed() && head.reserved != 0) head.must_skip = true;
@@ -327,6 +330,12 @@ std::string LoadReplica(Cluster& cluster, Strand& strand, StreamRecord record,
   auto store = std::make_unique<ReplicaStore>(strand, std::move(record), std::move(files));
   if (kept != nullptr) ResumeIds(*kept, *store);
   if (!store->Load()) return strand.disk->error();
+  // Other replicas know better which messages were removed, and need no bucket for it.
+  if (store->head().member.voters.size() == 1) {
+    std::string waits = strand.engine.offload->rebuilder.Check(
+        store->files()->id(), store->offload(), *store->log(), store->lost_at_load());
+    if (!waits.empty()) return waits;
+  }
   if (kept != nullptr) ForgetKept(strand);
   if (strand.stream != nullptr) SetAside(strand);
   strand.SetMember(std::make_unique<Replica>(cluster, strand, std::move(store)));

@@ -58,7 +58,15 @@ void ReplicaRepair::Continue() {
   }
   if (pass_->request.token != 0) {
     if (!HasAnswers()) return;
-    if (!Merge()) return RetryLater();
+    std::optional<note::Piece> of_bucket;
+    if (pass_->bucket != nullptr && !(of_bucket = pass_->bucket->PieceFrom(pass_->request.next))) {
+      if (pass_->bucket->error().empty()) return;
+      replica_.Report(base::LogLevel::kError,
+                      "has lost offloaded messages on all replicas, and waits for the bucket: " +
+                          pass_->bucket->error());
+      return RetryLater();
+    }
+    if (!Merge(std::move(of_bucket))) return RetryLater();
     if (pass_->request.next > replica_.store().head().totals.last_sequence) return Finish();
   }
   Ask();
@@ -125,7 +133,7 @@ bool ReplicaRepair::HasAnswers() {
   return true;
 }
 
-bool ReplicaRepair::Merge() {
+bool ReplicaRepair::Merge(std::optional<note::Piece> of_bucket) {
   Pass& pass = *pass_;
   pass.request.token = 0;
   pass.pace.OnPiece(replica_.now() - pass.asked_at);
@@ -136,6 +144,7 @@ bool ReplicaRepair::Merge() {
     if (piece.has_read_error) refused[server] = piece.unreadable;
     pieces.push_back(std::move(piece));
   }
+  if (of_bucket) pieces.push_back(*std::move(of_bucket));
   ReplicaStore& own = replica_.store();
   pass.rules.sequences = {pass.request.next, own.head().totals.last_sequence};
   pass.rules.takes_stubs = !own.offload().empty();
@@ -176,12 +185,27 @@ void ReplicaRepair::Finish() {
     if (!missing.empty()) return Await(missing);
   }
   // Only now is it worth the risk that removed messages return.
-  if (lacks_unlisted || (pass_->has_declined && !is_whole && lacks_others)) {
+  if (pass_->bucket == nullptr &&
+      (lacks_unlisted || (pass_->has_declined && !is_whole && lacks_others))) {
     DropPass();
     if (Begin()) pass_->rules.leniency = lacks_unlisted ? Leniency::kUnlisted : Leniency::kListed;
     return replica_.Poke();
   }
+  if (!is_whole && RepeatWithBucket(lost)) return replica_.Poke();
   Install(is_whole ? std::nullopt : std::optional(std::move(lost))) ? End() : RetryLater();
+}
+
+bool ReplicaRepair::RepeatWithBucket(const store::LoadReport& lost) {
+  if (pass_->bucket != nullptr) return false;
+  auto bucket = std::make_unique<BucketPieces>(strand_.engine, replica_.store().offload(),
+                                               lost.lost_ranges, [this] { replica_.Poke(); });
+  if (!bucket->has_any()) return false;
+  const Leniency leniency = pass_->rules.leniency;
+  DropPass();
+  if (!Begin()) return true;
+  pass_->rules.leniency = leniency;
+  pass_->bucket = std::move(bucket);
+  return true;
 }
 
 // The retry of a message that is given up is no duplicate.

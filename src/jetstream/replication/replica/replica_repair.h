@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "jetstream/replication/members/copy_pace.h"
+#include "jetstream/replication/replica/bucket_pieces.h"
 #include "jetstream/replication/replica/piece_merge.h"
 #include "jetstream/replication/replica/replica_part.h"
 #include "jetstream/replication/replica/replica_store.h"
@@ -55,6 +56,7 @@ class ReplicaRepair : private ReplicaPart {
     uint64_t timeout_at = 0;
     uint32_t timeouts = 0;
     std::map<ServerId, note::Piece> pieces;
+    std::unique_ptr<BucketPieces> bucket;  // null until a pass has lacked offloaded messages
   };
 
   Servers OtherServers() const;
@@ -64,8 +66,10 @@ class ReplicaRepair : private ReplicaPart {
   void Ask();
   void SendRequest();
   bool HasAnswers();
-  bool Merge();
+  bool Merge(std::optional<note::Piece> of_bucket);
   void Finish();
+  /// False: the bucket cannot help, or has had its turn.
+  bool RepeatWithBucket(const store::LoadReport& lost);
   bool KeepIds(const std::vector<SequenceRange>& lost);
   void Await(const Servers& servers);
   bool Install(std::optional<store::LoadReport> lost);

@@ -215,7 +215,7 @@ void ReplicaStore::OnStub(const store::StoredMessage& stub) {
 
 void ReplicaStore::AppendStubs() {
   StreamOffload::Of(context_);
-  store::LogStubs(*log_).Append(std::exchange(stubs_, {}));
+  store::LogStubs(*log_).Append(std::exchange(stubs_, {}), context_.engine.offload->ObjectBytes());
 }
 
 void ReplicaStore::OnOperation(const Operation& operation) {
