@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "delivery/move_tags.h"
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
 #include "proto/route_parser.h"
@@ -20,9 +21,23 @@ namespace {
 constexpr uint64_t kFindGroupSteps = 8;
 
 // A hub sends each member a copy of its own, which they would mark at different moments.
-[[gnu::always_inline]] inline bool NeedsTransferMark(const Message& message, const Source& source,
-                                                     const MatchResult& match) {
-  return match.has_transfer && !message.is_in_transfer && source.origin != Origin::kUplink;
+bool NeedsTransferMark(const Message& message, const Source& source, const MatchResult& match) {
+  return (match.marks & MatchResult::kTransfer) != 0 && !message.is_in_transfer &&
+         source.origin != Origin::kUplink;
+}
+
+// Only the first server tags it, so that all copies have the same tag.
+std::string_view MissingMoveTag(const Message& message, const Source& source,
+                                const MatchResult& match) {
+  return (match.marks & MatchResult::kMove) != 0 && source.rules().reaches_gateways
+             ? NextMoveTag(match, message.trail())
+             : std::string_view();
+}
+
+[[gnu::always_inline]] inline bool NeedsMark(const Message& message, const Source& source,
+                                             const MatchResult& match) {
+  return match.marks != 0 && (NeedsTransferMark(message, source, match) ||
+                              !MissingMoveTag(message, source, match).empty());
 }
 
 }  // namespace
@@ -63,8 +78,13 @@ constexpr uint64_t kFindGroupSteps = 8;
   return delivered;
 }
 
-bool Delivery::PublishInTransfer(Message message, std::optional<std::string_view> queues,
-                                 const Source& source, const MatchResult& match) {
+bool Delivery::PublishMarked(Message message, std::optional<std::string_view> queues,
+                             const Source& source, const MatchResult& match) {
+  if (const std::string_view tag = MissingMoveTag(message, source, match); !tag.empty()) {
+    std::string trail;
+    AddMoveTag(message, tag, trail);
+    return PublishLinked(message, queues, source, match);
+  }
   if (source.origin == Origin::kUplink && queues == subject::kHubTransferGroup) {
     // A successor is named both groups. A cluster of nats-servers draws again when the leader
     // leaves this one, and then sends a second copy.
@@ -77,8 +97,8 @@ bool Delivery::PublishInTransfer(Message message, std::optional<std::string_view
 
 [[gnu::always_inline]] inline bool Delivery::FanOut(const Message& message, const Source& source,
                                                     const MatchResult& match) {
-  if (NeedsTransferMark(message, source, match)) [[unlikely]]
-    return PublishInTransfer(message, std::nullopt, source, match);
+  if (NeedsMark(message, source, match)) [[unlikely]]
+    return PublishMarked(message, std::nullopt, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   for (const MatchResult::Group& group : match.groups) {
@@ -153,10 +173,10 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return delivered;
   }
   if (!queues) return PublishAs(message, source, match);
-  if (NeedsTransferMark(message, source, match) ||
+  if (NeedsMark(message, source, match) ||
       (!queues->empty() && source.origin == Origin::kUplink && !message.is_in_transfer &&
        queues->find(subject::kHubTransferGroup) != std::string_view::npos)) [[unlikely]]
-    return PublishInTransfer(message, queues, source, match);
+    return PublishMarked(message, queues, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
   // A name that is repeated must not become a mark on a route, nor multiply the message.

@@ -103,10 +103,10 @@ class Delivery {
                       const subject::MatchResult& match);
   bool FanOutPlain(const Message& message, const Source& source, const subject::MatchResult& match);
   bool Finish(const Message& message, const Source& source, const subject::MatchResult& match);
-  [[gnu::cold, gnu::noinline]] bool PublishInTransfer(Message message,
-                                                      std::optional<std::string_view> queues,
-                                                      const Source& source,
-                                                      const subject::MatchResult& match);
+  [[gnu::cold, gnu::noinline]] bool PublishMarked(Message message,
+                                                  std::optional<std::string_view> queues,
+                                                  const Source& source,
+                                                  const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
   bool SpreadRouted(const Message& run, std::string_view queues, const Source& source,

@@ -17,7 +17,7 @@ inline bool IsOfGateway(const subject::Filter& filter) { return PeerOf(filter).g
 inline bool MayCross(const GatewayPeer& gateway, std::string_view subject) {
   if (!subject.starts_with('$')) return true;
   if (const subject::AckMark mark = subject::AckMarkOf(subject); subject::IsMarkOfCluster(mark))
-    return mark == gateway.ack_mark && !gateway.has_own_mark;
+    return gateway.HasAckMark(mark);
   return gateway.shares_plain.load(std::memory_order_relaxed) ||
          !subject::IsClusterScoped(subject) ||
          (gateway.shares_streams.load(std::memory_order_relaxed) &&
@@ -40,6 +40,17 @@ inline bool ReachesGateway(const GatewayPeer& gateway, std::string_view subject,
   // The response to an import has one receiver, and that is in this cluster.
   if (source.origin.Is(Origin::kHasReturned) && subject.starts_with("_R_.")) return false;
   return source.rules().reaches_gateways && MayCross(gateway, subject);
+}
+
+/// Whether it is an ack for a consumer that may have moved to the cluster with that filter. The
+/// consumer knows the marks that it has had.
+inline bool FollowsMovedConsumer(const subject::Filter& of_gateway, std::string_view subject,
+                                 const Source& source) {
+  return source.rules().reaches_gateways &&
+         of_gateway.text().starts_with(subject::AckSubject::kRoot) &&
+         of_gateway.text() != subject::kShortAckFilter &&
+         PeerOf(of_gateway).gateway->shares_streams.load(std::memory_order_relaxed) &&
+         subject::IsMarkOfCluster(subject::AckMarkOf(subject));
 }
 
 /// The filter of the cluster with the shortest round trip that has members. Null: there is none.

@@ -25,6 +25,8 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
   } else {
     if (IsFromLeaf(origin) && IsOfForeignUser(message)) return;
     AppendRewritten(message, queues, origin);
+    if (!message.shown_subject.empty())
+      deliveries_.Add(outbound().pending_bytes() - pending, pending, limit());
   }
   const uint64_t bytes = message.count * message.payload.size();
   core_.stats.gateway_out_messages.Add(message.count);
@@ -66,9 +68,10 @@ void GatewayRecipient::RewriteSubject(Message& message, std::string_view& queues
   const auto ack = subject::AckSubject::Parse(message.subject);
   const bool is_short_ack = ack && !ack->is_long;
   if (is_short_ack) {
-    // The mark of a leaf node is still needed behind the gateway.
+    // The mark of a leaf node, or of a cluster that the consumer has left, is still needed there.
     const subject::AckMark mark = subject::AckMarkOf(message.subject);
-    subject::AppendMarkedAck(*ack, subject::IsMarkOfCluster(mark) ? 0 : mark, subject_.erase());
+    subject::AppendMarkedAck(*ack, peer_ != nullptr && peer_->HasAckMark(mark) ? 0 : mark,
+                             subject_.erase());
   }
   const bool is_unqualified =
       is_short_ack ||
@@ -115,7 +118,8 @@ void GatewayRecipient::AfterAppend() {
   if (pending <= std::min(limit(), kBytesWhileSpent) || closing()) [[likely]]
     return;
   // Those who cannot be held, and messages that are on their way, may exceed the limit briefly.
-  if (pending > limit() * 2 || (pending > limit() && !IsFast())) {
+  if (const uint64_t others = deliveries_.Others(pending);
+      others > limit() * 2 || (others > limit() && !IsFast())) {
     CloseAsSlow("MaxPending", limit());
   } else if (core_.output_budget.spent() && !IsFast()) {
     CloseAsSlow("MaxPendingTotal", core_.output_budget.bytes_max());

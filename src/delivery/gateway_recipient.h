@@ -7,6 +7,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "delivery/delivery_share.h"
 #include "delivery/gateway_pace.h"
 #include "delivery/message.h"
 #include "delivery/origin.h"
@@ -14,6 +15,8 @@
 #include "delivery/young_interest.h"
 
 namespace martlet::delivery {
+
+struct GatewayPeer;
 
 /// An outbound link gets RMSG and HMSG: filters in the index name its key in ShardCore::gateways.
 /// An inbound one is a publisher that can be held. A message makes no virtual call here.
@@ -30,6 +33,7 @@ class GatewayRecipient : public Session {
   /// A message or a run; `queues` are the groups that are to get it there, maybe behind a
   /// kGatewayMark.
   void Deliver(const Message& message, std::string_view queues, Origin origin);
+  uint64_t pending_bytes() const { return outbound().pending_bytes(); }
   /// Whether publishers should wait for it; see GatewayPace.
   bool is_full() {
     const uint64_t pending = outbound().pending_bytes();
@@ -60,6 +64,7 @@ class GatewayRecipient : public Session {
   bool keeps_short_acks_ = false;  // their mark leads back here, and leaf nodes need no other form
   std::string own_domain_;         // empty: this cluster has no JetStream of its own
   std::string peer_domain_;
+  const GatewayPeer* peer_ = nullptr;  // of a registered outbound link
   GatewayPace pace_;
   absl::flat_hash_map<uint64_t, unsigned> held_;  // publishers that wait, and their shards
 
@@ -74,6 +79,7 @@ class GatewayRecipient : public Session {
   const YoungInterest& young_;
   const std::string_view reply_prefix_;
   uint32_t holds_ = 0;
+  DeliveryShare deliveries_;
   std::string subject_, reply_;  // of the message that is being written
 };
 

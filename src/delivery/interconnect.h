@@ -15,6 +15,7 @@
 #include "base/pages.h"
 #include "base/refusals.h"
 #include "delivery/accounts.h"
+#include "delivery/full_links.h"
 #include "delivery/link_directory.h"
 
 namespace martlet::delivery {
@@ -68,6 +69,7 @@ class Interconnect {
   /// Shared by all members.
   Accounts& accounts() { return accounts_; }
   LinkDirectory& routes() { return routes_; }
+  FullLinks& full_links() { return full_links_; }
   /// The same.
   base::MemoryGuard& memory() { return memory_; }
   /// Of connections. Those of streams are in jetstream::Directory.
@@ -177,6 +179,7 @@ class Interconnect {
   const unsigned members_;
   Accounts accounts_;
   LinkDirectory routes_;
+  alignas(128) FullLinks full_links_;
   base::MemoryGuard memory_;
   base::Refusals refusals_;
   std::unique_ptr<Done[]> done_;

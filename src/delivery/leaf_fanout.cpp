@@ -80,8 +80,9 @@ bool LeafFanout::Reaches(const subject::Filter& filter, const Message& message,
                          const Source& source) {
   const LeafPeer& peer = PeerOf(filter);
   if (peer.gateway != nullptr)
-    return ReachesGateway(*peer.gateway, message.subject, source) &&
-           !MissesSharedStream(filter, message);
+    return ReachesGateway(*peer.gateway, message.subject, source)
+               ? !MissesSharedStream(filter, message)
+               : FollowsMovedConsumer(filter, message.subject, source);
   const std::string_view origin = message.leaf_origin();
   // Its own cluster has had the message, but not in another account.
   if (!origin.empty() && (peer.is_isolated || (peer.import == nullptr && origin == peer.origin &&

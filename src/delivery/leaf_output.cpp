@@ -27,6 +27,7 @@ void LeafOutput::WriteScreened(const Message& message, std::string_view queues,
 
 void LeafOutput::Write(const Message& message, std::string_view queues, bool takes_headers) {
   ShardCore& core = connection_.core();
+  const uint64_t before = pending_bytes();
   if (message.trail_bytes != 0) [[unlikely]] {
     out().Append("+OK ");
     out().Append(message.trail());
@@ -39,6 +40,9 @@ void LeafOutput::Write(const Message& message, std::string_view queues, bool tak
   }
   if (message.trail_bytes != 0) [[unlikely]]
     out().Append("+OK\r\n");
+  if (!message.shown_subject.empty())
+    deliveries_.Add(pending_bytes() - before, before,
+                    static_cast<uint64_t>(core.options->max_pending_bytes));
   const uint64_t bytes = message.count * message.payload.size();
   core.stats.leaf_out_messages.Add(message.count);
   core.stats.leaf_out_bytes.Add(bytes);
@@ -71,7 +75,7 @@ void LeafOutput::AppendResponse(Message message, std::string_view queues, bool t
 void LeafOutput::AfterAppend() {
   connection_.Touch();
   const auto limit = static_cast<uint64_t>(connection_.core().options->max_pending_bytes);
-  if (pending_bytes() > limit && !connection_.closing()) [[unlikely]]
+  if (deliveries_.Others(pending_bytes()) > limit && !connection_.closing()) [[unlikely]]
     connection_.CloseAsSlow("MaxPending", limit);
 }
 

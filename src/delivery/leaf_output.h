@@ -8,6 +8,7 @@
 
 #include <absl/functional/function_ref.h>
 
+#include "delivery/delivery_share.h"
 #include "delivery/message.h"
 #include "delivery/recipient.h"
 #include "delivery/s2_output.h"
@@ -68,6 +69,7 @@ class LeafOutput {
   AccountId account_ = 0;
   std::string trail_;
   Screen screen_;
+  DeliveryShare deliveries_;
 };
 
 }  // namespace martlet::delivery

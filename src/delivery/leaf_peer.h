@@ -21,10 +21,14 @@ inline constexpr char kGatewayMark = '\t';
 ///
 /// Who writes: the link's shard. Relaxed, because an old value only decides as a moment before.
 struct GatewayPeer {
-  uint32_t ack_mark = 0;         // see subject/ack_mark.h; set before anybody reads it
-  bool takes_passed_on = false;  // the same
-  bool has_own_mark = false;     // the same: `ack_mark` is also that of this cluster
-  std::string name;              // the same
+  // These are set before anybody reads them.
+  const std::atomic<uint32_t>* ack_mark = nullptr;  // see session::AckMarks
+  bool takes_passed_on = false;
+  std::string name;
+  std::string domain;  // see subject::DomainOfCluster()
+
+  bool HasAckMark(uint32_t mark) const { return mark == ack_mark->load(std::memory_order_relaxed); }
+
   std::atomic<uint64_t> round_trip_ns = 0;
   std::atomic<bool> shares_plain = false;  // see gateway::StreamTerms
   std::atomic<bool> shares_streams = false;

@@ -47,7 +47,8 @@ inline bool IsAckToKeepHere(std::string_view subject, const subject::MatchResult
     return false;
   const subject::AckMark mark = subject::AckMarkOf(subject);
   return mark == 0 || mark == subject::AckMarkOfSide(options.jetstream.domain) ||
-         mark == subject::AckMarkOfCluster(options.gateway.name);
+         (!options.gateway.name.empty() &&
+          subject::IsMarkOfDomain(mark, subject::DomainOfCluster(options.gateway.name)));
 }
 
 }  // namespace martlet::delivery

@@ -135,7 +135,7 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);
     if (found == core_.routes.end()) return DeliverToLink(route, queues, message, source);
-    return DeliverToRoute(*found->second, queues, message, source);
+    return DeliverToRoute(route, *found->second, queues, message, source);
   }
   for (uint32_t next = 0; next < message.count;) {
     const uint32_t left = message.count - next;
@@ -204,16 +204,19 @@ void PeerFanout::OnRouted(const MessageRecord& record) {
   const auto found = core_.routes.find(record.route);
   if (found == core_.routes.end())
     return DeliverToLink(record.route, record.queue, record.message, source);
-  DeliverToRoute(*found->second, record.queue, record.message, source);
+  DeliverToRoute(record.route, *found->second, record.queue, record.message, source);
 }
 
-// Unlike a route, a link never holds its publishers: one of thousands must not stop the hub.
+// Unlike a route, a link does not hold all its publishers: one of thousands must not stop the hub.
 void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Message& message,
                                const Source& source) {
   if (!core_.gateways.empty()) {
     const auto gateway = core_.gateways.find(key);
-    if (gateway != core_.gateways.end())
-      return DeliverToGateway(*gateway->second, queues, message, source);
+    if (gateway != core_.gateways.end()) {
+      GatewayRecipient& link = *gateway->second;
+      DeliverToGateway(link, queues, message, source);
+      return queues_.OnQueued(key, link.pending_bytes(), message, source);
+    }
   }
   const auto found = core_.leaves.find(key);
   if (found == core_.leaves.end() || found->second.output->connection().closing())
@@ -234,6 +237,7 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
     send(imported);
   }
   local_.Pace(output.connection(), output.pending_bytes(), source);
+  queues_.OnQueued(key, output.pending_bytes(), message, source);
 }
 
 void PeerFanout::DeliverToGateway(GatewayRecipient& gateway, std::string_view queues,
@@ -242,7 +246,7 @@ void PeerFanout::DeliverToGateway(GatewayRecipient& gateway, std::string_view qu
   gateway.Deliver(message, queues, source.origin);
   if (gateway.is_full() && source.rules().can_be_held && core_.options->stall_fast_producers &&
       gateway.Hold(source.id, source.shard)) [[unlikely]]
-    OnOrTo(source.shard, {RecordKind::kHold, source.id});
+    HoldPublisher(source.id, source.shard);
 }
 
 void PeerFanout::OnHold(const HoldRecord& record) {
@@ -254,6 +258,10 @@ void PeerFanout::OnHold(const HoldRecord& record) {
   holds ? gateway->second->OnHeld() : gateway->second->OnReleased();
 }
 
+void PeerFanout::HoldPublisher(uint64_t publisher, unsigned shard) {
+  OnOrTo(shard, {RecordKind::kHold, publisher});
+}
+
 void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {
   OnOrTo(shard, {RecordKind::kRelease, publisher});
 }
@@ -261,13 +269,14 @@ void PeerFanout::ReleasePublisher(uint64_t publisher, unsigned shard) {
 // A route is never closed for what waits for it. Above the bound its publishers wait until there is
 // room: the reference lets them go on after some milliseconds, and grows until there is no memory.
 // Source: docs/internals/spec/cluster-behaviour.md section 13.
-void PeerFanout::DeliverToRoute(RouteRecipient& route, std::string_view queues,
+void PeerFanout::DeliverToRoute(RouteKey key, RouteRecipient& route, std::string_view queues,
                                 const Message& message, const Source& source) {
   IsForClientsOnly(source.origin) ? route.DeliverToClients(message, queues)
                                   : route.Deliver(message, queues);
-  if (!route.has_room() && source.rules().can_be_held) [[unlikely]] {
-    if (!route.Hold(source.id, source.shard)) return;  // it does already
-    OnOrTo(source.shard, {RecordKind::kHold, source.id});
+  if (!route.has_room()) [[unlikely]] {
+    queues_.OnRouteFull(key);
+    if (source.rules().can_be_held && route.Hold(source.id, source.shard))
+      HoldPublisher(source.id, source.shard);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "delivery/link_queues.h"
 #include "delivery/local_fanout.h"
 #include "delivery/origin.h"
 #include "delivery/shard_core.h"
@@ -69,12 +70,13 @@ class PeerFanout {
   void OnRouted(const MessageRecord& record);
   /// Holds or releases a publisher of this shard.
   void OnHold(const HoldRecord& record);
+  void HoldPublisher(uint64_t publisher, unsigned shard);
   /// See Delivery.
   void ReleasePublisher(uint64_t publisher, unsigned shard);
 
  private:
-  void DeliverToRoute(RouteRecipient& route, std::string_view queues, const Message& message,
-                      const Source& source);
+  void DeliverToRoute(subject::RouteKey key, RouteRecipient& route, std::string_view queues,
+                      const Message& message, const Source& source);
   [[gnu::noinline]] void DeliverToLink(subject::RouteKey key, std::string_view queues,
                                        const Message& message, const Source& source);
   void DeliverToGateway(GatewayRecipient& gateway, std::string_view queues, const Message& message,
@@ -88,6 +90,7 @@ class PeerFanout {
   ShardCore& core_;
   LocalFanout& local_;
   ShardFanout& shards_;
+  LinkQueues queues_{core_, *this};
   // Routes that are to get the present message, and for which groups.
   struct Target {
     subject::RouteKey route;

@@ -11,6 +11,7 @@
 #include "delivery/recipient.h"
 #include "delivery/request_info.h"
 #include "delivery/route_exports.h"
+#include "subject/move_mark.h"
 
 namespace martlet::delivery {
 
@@ -169,6 +170,8 @@ bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Messag
   // These groups only ask for the mark.
   if (message.is_in_transfer && group.queue.starts_with(subject::kTransferGroup) &&
       group.leaves.empty()) [[unlikely]]
+    return false;
+  if (message.trail_bytes != 0 && group.queue.starts_with(subject::kMoveGroup)) [[unlikely]]
     return false;
   if (message.count == 1) return DeliverOneToGroup(group, message, source, 0);
   if (Spread(group, message, source, false)) return true;

@@ -108,7 +108,7 @@ StreamCatalog::Limits Account::AllLimits(const StreamConfig& config,
   // The tier may have gone while the turn has waited.
   static constexpr AccountLimits kNoRoom = {.max_memory_bytes = 0, .max_store_bytes = 0};
   const AccountLimits* const limits = LimitsFor(config.replicas);
-  return {limits != nullptr ? *limits : kNoRoom, server, tiers_ != nullptr};
+  return {limits != nullptr ? *limits : kNoRoom, server, tiers_ != nullptr, catalog().elsewhere()};
 }
 
 StreamCatalog& Account::listing() const { return engine_.registry->Listing(*this); }
@@ -132,14 +132,27 @@ void Account::List(Stream& stream) {
   engine_.registry->OnListed(stream);
 }
 
+std::shared_ptr<const StreamConfig> Account::FindAnywhere(std::string_view name) const {
+  std::shared_ptr<const StreamConfig> own = listing().Find(name).config;
+  if (!engine_.settings.shares_streams() || (own != nullptr && !own->replacement)) return own;
+  return engine_.directory.names().ConfigOf({name_, std::string(name)});
+}
+
 ApiError Account::Complete(bool pedantic, StreamConfig& config) const {
   std::vector<std::shared_ptr<const StreamConfig>> found;
   const auto find = [&](std::string_view name) {
-    return found.emplace_back(listing().Find(name).config).get();
+    return found.emplace_back(FindAnywhere(name)).get();
   };
+  // An application may declare a mirror again that was made before its origin was known here.
+  const auto stored = config.mirror && listing().Find(config.mirror->name).config == nullptr
+                          ? listing().Find(config.name).config
+                          : nullptr;
+  const bool mirror_direct = config.mirror_direct;
   const AccountLimits* const limits = LimitsFor(config.replicas);
   ApiError error = Normalize(engine_.settings, limits != nullptr ? *limits : AccountLimits(), find,
                              pedantic, config);
+  if (stored != nullptr && stored->mirror_direct == mirror_direct)
+    config.mirror_direct = mirror_direct;
   return !error && limits == nullptr ? NoTier() : error;
 }
 
@@ -241,7 +254,7 @@ std::string Account::Lead(Context& context, StreamRecord record,
 
 ApiError Account::CheckRestore(StreamConfig& config) const {
   if (!enabled_) return NotEnabledForAccount();
-  config.move.reset();
+  config.KeepPlace({});
   if (ApiError error = CheckOnline(config.name)) return error;
   if (ApiError error = Complete(false, config)) return error;
   if (ApiError error = engine_.offload->Admit(config, nullptr)) return error;
@@ -355,13 +368,16 @@ bool Account::IsFull(const StreamConfig& config, int64_t bytes) const {
   const int64_t limit = memory ? limits->max_memory_bytes : limits->max_store_bytes;
   if (limit < 0) return false;
   const auto pick = [&](const auto& of) -> int64_t { return memory ? of.memory : of.store; };
+  const ElsewhereTotals& elsewhere = catalog().elsewhere();
   if (tiers_ == nullptr) {
-    return pick(catalog().totals()) + (remote_ != nullptr ? pick(remote_->all) : 0) + bytes > limit;
+    return After(pick(catalog().totals()) + (remote_ != nullptr ? pick(remote_->all) : 0) + bytes,
+                 pick(elsewhere.all)) > limit;
   }
   // A tier's limit is for one copy of each stream, and its usage counts all.
   const size_t tier = TierOf(config.replicas);
   const int64_t used =
-      After(pick(catalog().tier(tier)), remote_ != nullptr ? pick(remote_->tiers[tier]) : 0);
+      After(After(pick(catalog().tier(tier)), remote_ != nullptr ? pick(remote_->tiers[tier]) : 0),
+            pick(elsewhere.tiers[tier]));
   return used / std::max<int64_t>(config.replicas, 1) + bytes > limit;
 }
 

@@ -131,6 +131,9 @@ class Account {
   void AddUsage(Storage storage, int64_t bytes) {
     catalog().Add(storage == Storage::kMemory ? &Totals::memory : &Totals::store, bytes);
   }
+  /// The configuration of a stream of this cluster, or what is known of one in another cluster of
+  /// a shared JetStream. Null: there is none.
+  std::shared_ptr<const StreamConfig> FindAnywhere(std::string_view name) const;
   /// What its replicas on other servers take.
   void set_remote_usage(const RemoteUsage& usage) {
     remote_ = std::make_unique<RemoteUsage>(usage);

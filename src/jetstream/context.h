@@ -112,6 +112,12 @@ struct Context {
   /// A survey waits until the stream knows the time of its first message.
   bool wants_first_time = false;
 
+  /// The stream is on its way here, and takes only messages that are tagged for this cluster.
+  bool awaits_move_tags = false;
+  /// That tag; empty until it is needed. See subject/move_mark.h.
+  std::string move_tag;
+  uint64_t move_tag_number = 0;  // the StreamConfig::moves() for which it was made
+
   /// Of the pull request that has just got a message, and so is known to have a subscriber.
   std::string served_reply;
   /// Null until somebody needs it, and again whenever the strand takes more input.
@@ -138,6 +144,16 @@ struct Context {
   void ArmAt(Timer& timer, int64_t at_ns);
   /// 22 characters that no other call returns.
   std::string NewId();
+
+  /// Whether a delivery to this subject must wait for the route, gateway or leaf link that it
+  /// takes. The link knows nothing of the messages that wait for a commit, so those are limited
+  /// too.
+  bool AwaitsLink(AccountId account, std::string_view subject) {
+    constexpr size_t kUnsentBytesMax = size_t{4} << 20;
+    const bool is_ahead = outbox.unsent_bytes() > kUnsentBytesMax;
+    return (is_ahead || interest.has_full_links()) &&
+           interest.LoadOf(account, subject) >= (is_ahead ? LinkLoad::kFree : LinkLoad::kFull);
+  }
 
   /// Sends a response. For the last argument see Outgoing.
   void Send(AccountId account, std::string_view subject, std::string_view headers,

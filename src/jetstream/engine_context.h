@@ -40,7 +40,6 @@ class EngineHandover;
 class ExternalOrigin;
 class JournalKeeper;
 class KeptMemory;
-class MoveRelay;
 class ShardOffload;
 class SharedSubjects;
 class Strand;
@@ -109,7 +108,6 @@ struct EngineContext {
   absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
   std::vector<std::string> cut_off;                 // see Engine::SetCutOff()
   std::shared_ptr<SharedSubjects> shared_subjects;  // null until the first diagnosis
-  std::map<StreamKey, std::shared_ptr<MoveRelay>> move_relays;
   WorkList<Context> runnable;
   base::FiberQueue awaiting;  // see Await()
   bool closes = false;        // the engine takes no more work

@@ -50,6 +50,7 @@ struct Sender {
   bool asks_each_member = false;  // a hub has sent each member its own copy, whatever the groups
   bool is_from_hub = false;
   bool is_in_transfer = false;  // see Host::SubscribeForTransfer()
+  std::string_view trail = {};  // valid during the call; see subject/move_mark.h
 };
 
 inline constexpr std::string_view kNotClustered =
@@ -122,6 +123,14 @@ class Host {
   virtual bool SendToCluster(std::string_view /*cluster*/, const Outgoing& /*message*/) {
     return false;
   }
+  /// Joins that group, and takes no messages, for as long as the result lives; see
+  /// subject/move_mark.h.
+  virtual std::shared_ptr<void> Mark(AccountId /*account*/, std::string_view /*subject*/,
+                                     std::string_view /*group*/) {
+    return nullptr;
+  }
+  /// How many servers this cluster has, or is configured to have.
+  virtual size_t CountServers() { return 1; }
   /// False while another member of the cluster holds its streams.
   virtual bool ServesStreams() { return true; }
 

@@ -1,6 +1,7 @@
 // What JetStream asks the server about subscribers, and about the links that lead to them.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -33,6 +34,9 @@ struct ClusterLink {
   friend bool operator==(const ClusterLink&, const ClusterLink&) = default;
 };
 
+/// Of the route, gateway or leaf link behind which a subject has its subscriber.
+enum class LinkLoad : uint8_t { kNoLink, kFree, kFull };
+
 /// Thread: that of the engine.
 class Interest {
  public:
@@ -51,6 +55,17 @@ class Interest {
   /// Whether another server has a subscription with exactly this filter.
   virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
 
+  /// Whether LoadOf() may say kFull of any subject.
+  bool has_full_links() const {
+    return has_full_links_of_members_ ||
+           (full_links_ != nullptr && full_links_->load(std::memory_order_relaxed) != 0);
+  }
+  virtual LinkLoad LoadOf(AccountId /*account*/, std::string_view /*subject*/) {
+    return LinkLoad::kNoLink;
+  }
+  /// Takes the body of a message on subject::kFullLinkSubject.
+  virtual void OnFullLink(std::string_view /*name*/) {}
+
   // For a server with gateways.
   virtual std::vector<ClusterLink> ClusterLinks() { return {}; }
   /// Whether requests with this prefix, such as `$JS.west.API`, go to another cluster.
@@ -60,6 +75,10 @@ class Interest {
   virtual uint32_t WalkGatewayInterest(uint32_t /*from*/, std::vector<GatewayFilter>& /*out*/) {
     return 0;
   }
+
+ protected:
+  const std::atomic<size_t>* full_links_ = nullptr;  // their number on this server
+  bool has_full_links_of_members_ = false;
 };
 
 }  // namespace martlet::jetstream

@@ -61,6 +61,13 @@ class Outbox {
   void Drop(absl::FunctionRef<void(const Outgoing&)> visit);
   void Close() { state_ = State::kBetweenTurns; }
 
+  /// Of all messages that have not left.
+  size_t unsent_bytes() const {
+    size_t sum = bytes();
+    for (const Batch& batch : sealed_) sum += batch.messages.bytes();
+    return sum;
+  }
+
   // Of the collected messages.
 
   bool empty() const { return collected_.messages.empty() && collected_.deferred.empty(); }

@@ -39,6 +39,7 @@ struct Settings {
   bool has_uplinks = false;  // to a hub
   bool has_routes = false;
   bool has_operators = false;  // so an unknown account may still be looked up
+  bool has_leaves = false;     // it accepts leaf nodes
   uint32_t ack_mark = 0;       // see subject/ack_mark.h
   size_t block_bytes = store::BlockFiles::kBlockBytes;
   size_t journal_file_bytes = store::Journal::kFileBytes;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "jetstream/deadline.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -94,11 +95,13 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
       found == entries_.end() ? nullptr : found->second.listed.config.get();
   const AccountLimits& own = limits.account;
   const TierTotals& tier = tiers_[TierOf(config.replicas)];
+  const TierTotals& elsewhere =
+      limits.is_tiered ? limits.elsewhere.tiers[TierOf(config.replicas)] : limits.elsewhere.all;
   const bool joins = before == nullptr ||
                      (limits.is_tiered && TierOf(before->replicas) != TierOf(config.replicas));
   if (joins && own.max_streams > 0 &&
       (limits.is_tiered ? tier.streams.load() : std::ssize(entries_)) +
-              std::ssize(offline_.Of(account_)) >=
+              std::ssize(offline_.Of(account_)) + elsewhere.streams >=
           own.max_streams) {
     return {10027, "maximum number of streams reached"};
   }
@@ -121,7 +124,8 @@ ApiError StreamCatalog::CheckRoomLocked(const StreamConfig& config, const Limits
   const int64_t own_max = memory ? own.max_memory_bytes : own.max_store_bytes;
   const int64_t all_max = memory ? limits.server.max_memory_bytes : limits.server.max_store_bytes;
   const Totals::Number& of_tier = memory ? tier.reserved_memory : tier.reserved_store;
-  const int64_t own_reserved = limits.is_tiered ? of_tier : totals_.*reserved;
+  const int64_t own_reserved = After(limits.is_tiered ? of_tier : totals_.*reserved,
+                                     memory ? elsewhere.reserved_memory : elsewhere.reserved_store);
   if ((own_max < 0 || CanReserve(wanted_of_own, own_reserved, own_max)) &&
       CanReserve(wanted_here, server_.*reserved, all_max)) {
     return {};

@@ -36,7 +36,8 @@ class StreamCatalog {
   struct Limits {
     const AccountLimits& account;
     const JetStreamOptions& server;
-    bool is_tiered = false;  // `account` limits only the streams with as many replicas
+    bool is_tiered;  // `account` limits only the streams with as many replicas
+    const ElsewhereTotals& elsewhere;
   };
 
   /// In a cluster a stream reserves its bytes once for each replica.
@@ -54,6 +55,8 @@ class StreamCatalog {
   /// Changes a total of the account and of the server.
   void Add(Totals::Number Totals::*total, int64_t change);
   TierTotals& tier(size_t place) { return tiers_[place]; }
+  /// Only that of Account::catalog() is in use.
+  ElsewhereTotals& elsewhere() { return elsewhere_; }
 
   /// Whether this server keeps any stream of the account, also one that is not loaded.
   bool HasStreams() const;
@@ -102,6 +105,7 @@ class StreamCatalog {
   Totals totals_;
   Totals::Number replicas_{0};  // only those that lead have an entry
   std::array<TierTotals, kTiers> tiers_;
+  ElsewhereTotals elsewhere_;
   std::map<std::string, Entry, std::less<>> entries_;
   subject::FilterTree<const StreamConfig*> by_subject_;
   std::set<std::pair<std::string, std::string>> mirrors_;  // origin and mirror

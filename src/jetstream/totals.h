@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -65,6 +66,14 @@ struct TierTotals {
   Totals::Number reserved_store{0};
   Totals::Number streams{0};
   Totals::Number consumers{0};
+};
+
+/// What an account has in the other clusters of a shared JetStream.
+///
+/// Thread: any. The first stream shard writes.
+struct ElsewhereTotals {
+  TierTotals all;  // with limits by tiers a stream reserves its bytes once, else for each replica
+  std::array<TierTotals, kTiers> tiers;
 };
 
 }  // namespace martlet::jetstream

@@ -140,7 +140,7 @@ void WriteJetStream(const ServerSnapshot& server, json::Writer& json) {
 
 http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
   if (query.account_only) return OneAccount(query.question.account, server);
-  if (query.leader_only && !IsLeader(server)) {
+  if (query.leader_only && (query.has_other_meta_group || !IsLeader(server))) {
     return server.over_nats ? NoAnswer() : http::TextResponse(400, "not leader");
   }
   const bool on = server.options.jetstream.enabled;
@@ -165,10 +165,12 @@ http::Response Jsz(const JszQuery& query, const ServerSnapshot& server) {
     json.Key("account_details");
     json.Json(server.stream_details->accounts);
   }
-  if (server.stream_details != nullptr && !server.stream_details->meta_cluster.empty()) {
+  const bool shows_meta = !query.has_other_meta_group || !IsLeader(server);
+  if (shows_meta && server.stream_details != nullptr &&
+      !server.stream_details->meta_cluster.empty()) {
     json.Key("meta_cluster");
     json.Json(server.stream_details->meta_cluster);
-  } else if (on && server.cluster && !server.cluster->streams_replicated) {
+  } else if (shows_meta && on && server.cluster && !server.cluster->streams_replicated) {
     const std::string& elsewhere = server.cluster->streams_elsewhere;
     json.Key("meta_cluster");
     json.BeginObject();

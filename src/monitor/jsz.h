@@ -16,6 +16,8 @@ namespace martlet::monitor {
 struct JszQuery {
   StreamQuestion question;
   bool leader_only = false;
+  /// Tools give up if several servers say that they lead. So this one then does not.
+  bool has_other_meta_group = false;
   bool account_only = false;  // the answer is the element of `account_details`
 };
 

@@ -21,15 +21,37 @@ using AckMark = uint32_t;
 inline constexpr unsigned kAckMarkBits = 5;
 inline constexpr AckMark kAckZerosMax = (1U << kAckMarkBits) - 1;
 
-/// The third and the last number get no zeros, because clients compare those as text.
-inline AckMark AckMarkOfDomain(std::string_view domain) {
+/// The third and the last number get no zeros, because clients compare those as text. The first
+/// `choice` is for a cluster that shares it with no other.
+inline AckMark AckMarkOfDomain(std::string_view domain, unsigned choice = 0) {
   constexpr AckMark kUsed = 15U | 15U << kAckMarkBits | 15U << 3 * kAckMarkBits;
-  return (static_cast<AckMark>(base::HashBytes(domain, 0)) & kUsed) + 1;
+  return (static_cast<AckMark>(base::HashBytes(domain, choice)) & kUsed) + 1;
 }
 
-/// 0 for an empty name, as without gateways.
-inline AckMark AckMarkOfCluster(std::string_view name) {
-  return name.empty() ? 0 : AckMarkOfDomain(DomainOfCluster(name));
+inline constexpr unsigned kAckMarkChoices = 8;
+
+/// Whether it is one of the marks that AckMarkAmong() can give that cluster.
+inline bool IsMarkOfDomain(AckMark mark, std::string_view domain) {
+  for (unsigned choice = 0; choice < kAckMarkChoices; ++choice) {
+    if (mark == AckMarkOfDomain(domain, choice)) return true;
+  }
+  return false;
+}
+
+/// The mark of one of these clusters: its first choice that is none of the others' choices so far.
+/// So all that share a mark give it up, and an ack from before they have met reaches neither.
+template <class Domains>
+AckMark AckMarkAmong(std::string_view domain, const Domains& all) {
+  for (unsigned choice = 0;; ++choice) {
+    const AckMark mark = AckMarkOfDomain(domain, choice);
+    const auto may_have_it = [&](std::string_view other) {
+      for (unsigned its = 0; its <= choice && other != domain; ++its) {
+        if (mark == AckMarkOfDomain(other, its)) return true;
+      }
+      return false;
+    };
+    if (choice + 1 == kAckMarkChoices || std::ranges::none_of(all, may_have_it)) return mark;
+  }
 }
 
 /// Whether AckMarkOfDomain() can give it.

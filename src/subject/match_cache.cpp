@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "subject/account_rules.h"
+#include "subject/move_mark.h"
 #include "subject/reserved.h"
 
 namespace martlet::subject {
@@ -155,7 +156,11 @@ void MatchCache::Ask(AccountId account, std::string_view subject, uint64_t hash,
   ++stats_.misses;
   index_.Match(account, subject, hash, shard_, result);
   AddCrossings(account, subject, result);
-  result.has_transfer = !result.groups.empty() && result.FindGroup(kTransferGroup) != nullptr;
+  result.marks = 0;
+  for (const MatchResult::Group& group : result.groups) {
+    if (group.queue == kTransferGroup) result.marks |= MatchResult::kTransfer;
+    if (group.queue.starts_with(kMoveGroup)) result.marks |= MatchResult::kMove;
+  }
   stats_.steps += result.steps;
   const size_t filters =
       result.plain.size() + result.groups.size() + result.remote.size() + result.leaves.size();

@@ -72,6 +72,11 @@ struct alignas(64) MatchResult {
     kOwnReply = 2,      // this shard has made the subject, for a request from another account
     kTrackedReply = 4,  // somebody measures the latency of that request
   };
+  /// Groups that only ask the first server to mark a message. MatchCache finds these.
+  enum Mark : uint8_t {
+    kTransfer = 1,  // kTransferGroup
+    kMove = 2,      // see subject/move_mark.h
+  };
   static constexpr uint32_t kNoMapping = UINT32_MAX;
 
   Generations::Stamp stamp;   // the state of the index it was computed under
@@ -84,8 +89,8 @@ struct alignas(64) MatchResult {
   /// members of the first. It stays true while the stamp is current: only the list's contents may
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
-  uint8_t crossings = 0;      // bits of Crossing
-  bool has_transfer = false;  // one of the groups is kTransferGroup; MatchCache finds that
+  uint8_t crossings = 0;  // bits of Crossing
+  uint8_t marks = 0;      // bits of Mark
   const LocalList* first_local = nullptr;
   Filters remote;      // plain ones of other servers; a route may appear more than once
   LeafFilters leaves;  // the same behind links, of this server or of a peer
@@ -123,7 +128,7 @@ struct alignas(64) MatchResult {
     local_filters = 0;
     first_local = nullptr;
     steps = 0;
-    has_transfer = false;
+    marks = 0;
     ClearCrossings();
   }
   void ClearCrossings() {

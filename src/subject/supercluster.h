@@ -34,15 +34,26 @@ inline bool IsStreamRequestIn(std::string_view domain, std::string_view subject)
   return subject.starts_with(domain) && subject.substr(domain.size()).starts_with(".API.STREAM.");
 }
 
+/// The same for that cluster. A configured `domain` means all clusters, also if one has its name.
+inline bool IsRequestForOneCluster(std::string_view cluster, std::string_view domain,
+                                   std::string_view subject) {
+  const std::string own = DomainOfCluster(cluster);
+  return own != domain && IsStreamRequestIn(own, subject);
+}
+
 /// Whether a server with these options leaves its own domain in the subject.
 inline bool KeepsOwnDomain(const Options& options, std::string_view subject) {
   return SharesStreams(options) &&
-         IsStreamRequestIn(DomainOfCluster(options.gateway.name), subject);
+         IsRequestForOneCluster(options.gateway.name, options.jetstream.domain, subject);
 }
 
 /// In the system account. A server without a meta leader subscribes to it, so that clusters without
 /// JetStream send their requests to another cluster.
 inline constexpr std::string_view kLeaderlessMark = "$NRG.LEADERLESS";
+
+/// In the system account. A server tells the other members of its cluster there that one of its
+/// leaf links is full; see delivery::LinkQueues.
+inline constexpr std::string_view kFullLinkSubject = "$NRG.FULL_LINK";
 
 /// A stream whose name may also exist in another cluster must not be reached by interest. Its
 /// cluster tells all servers so by subscribing to such a filter for each of its subjects. They are

@@ -26,8 +26,6 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     // The user `limited` tries what it may not.
     {"Publish Violation"},
     {"Subscription Violation"},
-    // A known fault of docs/gateways-jetstream.md.
-    {"stays here, without ending its move"},
     {"only its former leader had", Cause::kOutage},
     {"i/o timeout", Cause::kOutage},
     {"connect: connection reset by peer", Cause::kOutage},

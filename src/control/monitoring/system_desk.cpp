@@ -133,6 +133,8 @@ void SystemDesk::Perform(Request request) {
   const bool concerns = monitor::Concerns(settings.options, settings.info, options);
   std::optional<monitor::Wish> wish = monitor::ReadSystemRequest(target, options);
   if (!wish || (!concerns && options.error().empty())) return Answer(std::move(request), {});
+  if (auto* const jsz = std::get_if<monitor::JszQuery>(&*wish))
+    jsz->has_other_meta_group = request->has_other_meta_group;
   const bool is_statsz = std::holds_alternative<monitor::StatszQuery>(*wish);
   if (request->reply.empty()) {
     if (!is_statsz) return Answer(std::move(request), {});

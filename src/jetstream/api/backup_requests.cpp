@@ -71,7 +71,7 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
       base::LogLevel::kInfo,
       "Starting snapshot for stream '" + request.account.name() + " > " + stream->name() + "'");
   answer.json().Key("config");
-  WriteFields(stream->config(), answer.json());
+  WriteFields(WithoutHomes(stream->config()), answer.json());
   WriteStreamState(*stream, answer.json());
   context.tasks.push_back(
       std::make_unique<StreamBackup>(*stream, wanted, ClientOf(request.message)));

@@ -13,6 +13,7 @@
 #include "jetstream/replication/meta/lost_streams.h"
 #include "jetstream/replication/replica/replica.h"
 #include "jetstream/shared/wire.h"
+#include "jetstream/supercluster/requests.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -325,6 +326,7 @@ void AnswerWithoutLeader(Account& account, Context& context, const Incoming& mes
   const auto refuse = [&](const ApiError& error) {
     PerformRequest(account, context, message, error);
   };
+  if (ForwardWithoutLeader(account, message)) return;
   Cluster& cluster = *context.engine.cluster;
   const RequestTarget target = TargetOf(message);
   const StreamKey key = {account.name(), std::string(target.name)};

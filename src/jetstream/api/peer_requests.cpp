@@ -155,14 +155,16 @@ ApiError CancelMove(Cluster& cluster, const StreamKey& key) {
 }
 
 void CancelStreamMove(const ApiRequest& request, ApiAnswer& answer) {
-  Cluster& cluster = *request.context.engine.cluster;
-  if (const auto leaving = cluster.state().Find(KeyOf(request));
-      leaving != nullptr && leaving->config.Is(MoveStage::kCopying)) {
-    StreamConfig config = leaving->config;
+  if (const auto leaving = request.account.listing().Find(request.names[0]).config;
+      leaving != nullptr && leaving->Is(MoveStage::kCopying)) {
+    StreamConfig config = *leaving;
     config.move.reset();
     config.placement = Placement{.cluster = request.context.settings.gateway_name};
-    return UpdateInCluster(request, std::move(config), false, answer);
+    return request.registry().Update(request, std::move(config), false, answer);
   }
+  if (!request.registry().places_streams())
+    return answer.Fail({10010, "JetStream clustering support required", 503});
+  Cluster& cluster = *request.context.engine.cluster;
   if (const ApiError error = CancelMove(cluster, KeyOf(request))) return answer.Fail(error);
   if (const auto stream = FindAssignment(request, answer)) LeaveToLeader(request, *stream, answer);
 }

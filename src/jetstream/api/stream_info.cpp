@@ -80,7 +80,7 @@ void WriteStreamState(const Stream& stream, json::Writer& json, bool with_remove
 
 void WriteStreamInfo(const Stream& stream, json::Writer& json, bool stamped, bool with_removed,
                      std::string_view subjects_filter, size_t offset) {
-  StreamConfig shown = stream.config();
+  StreamConfig shown = WithoutHomes(stream.config());
   if (stamped) shown.metadata = ShownMetadata(std::move(shown.metadata));
   json.Key("config");
   WriteFields(shown, json);

@@ -82,7 +82,7 @@ std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& con
   if (std::string wrong = ReadFields(body, request.rules, config); !wrong.empty()) {
     return InvalidJson(wrong);
   }
-  config.move.reset();
+  config.KeepPlace({});
   EraseEndedSettings(config.metadata);
   if (config.name != request.names[0] && !(is_update && !IsAssetName(config.name))) {
     return ApiError{10056, "stream name in subject does not match request"};
@@ -177,7 +177,14 @@ struct Shown {
   int64_t consumers = 0;
 };
 
-void WriteUsage(const Shown& usage, const AccountLimits& limits, json::Writer& json) {
+void WriteUsage(const Shown& here, const TierTotals& elsewhere, const AccountLimits& limits,
+                json::Writer& json) {
+  const Shown usage = {After(here.memory, elsewhere.memory),
+                       After(here.store, elsewhere.store),
+                       After(here.reserved_memory, elsewhere.reserved_memory),
+                       After(here.reserved_store, elsewhere.reserved_store),
+                       After(here.streams, elsewhere.streams),
+                       After(here.consumers, elsewhere.consumers)};
   json.Member("memory", usage.memory);
   json.Member("storage", usage.store);
   json.Member("reserved_memory", usage.reserved_memory);
@@ -198,13 +205,14 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
     const auto replicas = static_cast<int64_t>(i + 1);
     const AccountLimits* const limits = account.LimitsFor(replicas);
     const TierTotals& listed = account.listing().tier(i);
-    if (limits == nullptr && listed.streams == 0) continue;
+    const TierTotals& elsewhere = account.catalog().elsewhere().tiers[i];
+    if (limits == nullptr && listed.streams == 0 && elsewhere.streams == 0) continue;
     const note::TierUsage used = i < usage.tiers.size() ? usage.tiers[i] : note::TierUsage();
     json.Key(TierName(replicas));
     json.BeginObject();
     WriteUsage({used.memory, used.store, listed.reserved_memory, listed.reserved_store,
                 listed.streams, used.consumers},
-               limits != nullptr ? *limits : kZeroLimits, json);
+               elsewhere, limits != nullptr ? *limits : kZeroLimits, json);
     json.EndObject();
   }
   json.EndObject();
@@ -297,7 +305,8 @@ void AccountInfo(const ApiRequest& request, ApiAnswer& answer) {
     all.reserved_memory += account.listing().tier(i).reserved_memory;
     all.reserved_store += account.listing().tier(i).reserved_store;
   }
-  WriteUsage(all, is_tiered ? kZeroLimits : account.limits(), json);
+  WriteUsage(all, account.catalog().elsewhere().all, is_tiered ? kZeroLimits : account.limits(),
+             json);
   json.OptionalMember("domain", request.context.settings.options.domain);
   json.Key("api");
   json.BeginObject();

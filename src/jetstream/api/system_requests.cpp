@@ -13,6 +13,7 @@
 #include "jetstream/replication/meta/lost_streams.h"
 #include "jetstream/replication/transfer/transfer_rules.h"
 #include "jetstream/strands.h"
+#include "jetstream/supercluster/supercluster.h"
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
@@ -153,6 +154,9 @@ ApiError PurgeAccount(SystemRequest& request) {
     if (key.account == request.tokens.back()) change.removed_streams.push_back(key);
   }
   if (!change.empty() && !request.cluster.meta().Propose(std::move(change))) return NoCluster();
+  if (Supercluster* const all = request.cluster.engine().supercluster) {
+    if (ApiError error = all->calls().PurgeElsewhere(request.tokens.back())) return error;
+  }
   request.json.Member("initiated", true);
   return {};
 }

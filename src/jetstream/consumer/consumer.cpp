@@ -47,11 +47,15 @@ subject::AckMark AckMarkToSend(const Settings& settings) {
 
 // `scope` names the consumer in the short form. A linked server marks a delivery that has no mark
 // with the name under which it knows this side.
-bool IsAckForNamesake(std::string_view subject, std::string_view scope, const Settings& settings) {
+bool IsAckForNamesake(std::string_view subject, std::string_view scope, const Stream& stream) {
+  const Settings& settings = stream.context().settings;
   const size_t first_number = subject::AckSubject::kRoot.size() + scope.size() + 1;
-  if (first_number >= subject.size() || subject[first_number] != '0') return false;
+  if (!settings.shares_streams() &&
+      (first_number >= subject.size() || subject[first_number] != '0'))
+    return false;
   const subject::AckMark mark = subject::AckMarkOf(subject);
   return mark != 0 && mark != settings.ack_mark &&
+         std::ranges::count(stream.config().homes, mark, &FormerHome::ack_mark) == 0 &&
          mark != subject::AckMarkOfSide(settings.options.domain) &&
          mark != subject::AckMarkOfSide(settings.cluster_name) &&
          mark != subject::AckMarkOfSide(settings.server_name);
@@ -413,6 +417,13 @@ void Consumer::CheckRequests(bool at_end) {
   context_.changed_pulls.Add(changed_pulls_);
 }
 
+// The pause grows, because thousands of consumers may wait for one link.
+void Consumer::AwaitLink() {
+  constexpr uint8_t kLongestMs = 32;
+  link_wait_ms_ = std::clamp<uint8_t>(2 * link_wait_ms_, 1, kLongestMs);
+  context_.timers.Arm(pace_timer_, link_wait_ms_);
+}
+
 bool Consumer::Send(const NextDelivery& next) {
   const store::StoredMessage& message = next.message;
   const uint64_t left = undelivered() - (next.again ? 0 : 1);
@@ -437,9 +448,16 @@ bool Consumer::Send(const NextDelivery& next) {
     context_.ArmAt(pace_timer_, due);
     return false;
   }
+  if (config_.is_push() && context_.AwaitsLink(stream_.account_id(), subject)) [[unlikely]] {
+    AwaitLink();
+    return false;
+  }
   if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
-    if (request == nullptr) return false;
+    if (request == nullptr) {
+      if (pull_.awaits_link()) AwaitLink();
+      return false;
+    }
     if (context_.served_reply != request->reply)
       last_reply_ = context_.served_reply = request->reply;
     subject = context_.served_reply;  // Serve() may end the request
@@ -451,6 +469,7 @@ bool Consumer::Send(const NextDelivery& next) {
     completed = pull_.Serve();
   }
 
+  link_wait_ms_ = 0;
   const uint64_t sequence = message.sequence;
   const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
   if (!next.again && !next.was_held) cursor_.Advance(sequence);
@@ -479,10 +498,15 @@ bool Consumer::Send(const NextDelivery& next) {
 }
 
 void Consumer::OnAck(const Incoming& message) {
-  if (stream_.config().Is(MoveStage::kFrozen) && stream_.is_parked()) [[unlikely]]
+  if (stream_.is_parked()) [[unlikely]]
     return;
-  if (IsAckForNamesake(message.subject, shared_.scope_v1(), context_.settings)) return;
+  if (IsAckForNamesake(message.subject, shared_.scope_v1(), stream_)) return;
   if (const auto request = acks_.OnAck(message)) pull_.AddRequest(message.reply, *request);
+}
+
+void Consumer::Take(const Incoming& message) {
+  if (message.subject.starts_with(kPullPrefix)) return pull_.OnNext(message);
+  if (!AckSubjects().empty()) OnAck(message);
 }
 
 void Consumer::OnFlow(const Incoming& message) {

@@ -110,6 +110,8 @@ class Consumer {
   /// The subjects on which it takes requests, or acknowledgements.
   std::vector<std::string> RequestSubjects() const;
   std::vector<std::string> AckSubjects() const;
+  /// A pull request or an ack that another subscription has brought.
+  void Take(const Incoming& message);
   /// Where its latest deliveries have gone; may be empty.
   std::string_view last_destination() const {
     return config_.is_push() ? config_.deliver_subject : last_reply_;
@@ -164,6 +166,8 @@ class Consumer {
   ConsumerInactivity& inactivity() { return inactivity_; }
 
  private:
+  /// Delivers again in a moment, because a link is full.
+  void AwaitLink();
   friend class StreamMemory;
 
   using Found = FoundDelivery;
@@ -219,6 +223,7 @@ class Consumer {
 
   Timer follower_timer_ = Timer::Bind<&Consumer::WantInterestCheck>(this);
   // Ends the wait of a message for its time, or for the disk.
+  uint8_t link_wait_ms_ = 0;  // see AwaitLink()
   Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;

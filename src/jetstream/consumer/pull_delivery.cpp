@@ -30,7 +30,7 @@ void PullDelivery::OnUpdate() {
 }
 
 void PullDelivery::OnNext(const Incoming& message) {
-  if (message.reply.empty()) return;
+  if (message.reply.empty() || consumer_.stream().is_parked()) return;
   if (config_.is_push()) return consumer_.SendStatus(message.reply, "409 Consumer is push based");
   if (!HasApiLevel(message.headers))
     return consumer_.SendStatus(message.reply, "412 Required Api Level");
@@ -168,7 +168,8 @@ bool PullDelivery::ServesPin(PullRequest& request, bool& cycles, bool& assigned)
 
 // Source: reference nextWaiting.
 const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
-  if (interest_fence_ != 0) RestoreOrder();  // those without interest were passed over
+  // Some requests were passed over.
+  if (std::exchange(awaits_link_, false) || interest_fence_ != 0) RestoreOrder();
   size_t cycled = 0;
   while (!requests_.empty() && cycled < requests_.size()) {
     PullRequest& request = requests_.front();
@@ -197,6 +198,12 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
     if (config_.priority_policy == PriorityPolicy::kOverflow && has_minimum &&
         !(request.min_pending > 0 && request.min_pending <= undelivered) &&
         !(request.min_ack_pending > 0 && request.min_ack_pending <= pending)) {
+      requests_.Cycle();
+      ++cycled;
+      continue;
+    }
+    if (context_.AwaitsLink(consumer_.stream().account_id(), request.reply)) [[unlikely]] {
+      awaits_link_ = true;
       requests_.Cycle();
       ++cycled;
       continue;

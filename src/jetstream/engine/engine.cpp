@@ -19,6 +19,8 @@
 #include "jetstream/supercluster/supercluster.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "store/store_format.h"
+#include "subject/move_mark.h"
+#include "subject/supercluster.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -32,6 +34,21 @@ void TellShutdown(const Stream& stream) {
 std::unique_ptr<StreamMove> MakeMove(Stream& stream, StreamWriter& writer) {
   if (stream.config().Is(MoveStage::kIncoming)) return std::make_unique<MoveTarget>(stream, writer);
   return stream.config().is_leaving() ? std::make_unique<MoveSource>(stream, writer) : nullptr;
+}
+
+// See subject/move_mark.h.
+bool IsForOtherCopy(Context& context, const Incoming& message, const Sender& sender) {
+  const Settings& settings = context.settings;
+  if (!settings.shares_streams() || message.account == settings.system_account) return false;
+  if (context.stream == nullptr && context.member == nullptr) return false;
+  const uint64_t moves =
+      (context.stream != nullptr ? context.stream->config() : context.member->config()).moves();
+  if (std::exchange(context.move_tag_number, moves) != moves || context.move_tag.empty()) {
+    context.move_tag =
+        subject::MoveTagOf(context.account_name, context.name, settings.gateway_name, moves);
+  }
+  const std::string_view tag = subject::FindMoveTag(sender.trail, context.move_tag);
+  return tag.empty() ? context.awaits_move_tags : tag != context.move_tag;
 }
 
 // The stream's own turn waits for the disk, so another one answers. During a transfer the other
@@ -279,6 +296,12 @@ void Engine::Load() {
   is_loaded_ = context_.is_loading = true;
   if (settings().shares_streams() && context_.shard == 0)
     supercluster_ = std::make_unique<Supercluster>(context_);
+  if (settings().has_leaves && !settings().cluster_name.empty() && settings().system_account) {
+    full_links_.emplace(context_, *settings().system_account, subject::kFullLinkSubject,
+                        EngineContext::Receiver{.handler = Handler::Bind<&Engine::OnFullLink>(this),
+                                                .context = nullptr,
+                                                .is_immediate = true});
+  }
   if (cluster_ != nullptr) cluster_->Start();
   if (supercluster_ != nullptr) supercluster_->ReviewAll();
   if (context_.disk != nullptr) loader_.LoadAll();
@@ -303,6 +326,8 @@ void Engine::WantReplicas() {
     }
   }
 }
+
+void Engine::OnFullLink(const Incoming& message) { context_.interest.OnFullLink(message.body); }
 
 void Engine::OnRequest(const Incoming& message) {
   HandleRequest(accounts_by_id_.at(message.account)->account(), message);
@@ -427,6 +452,9 @@ bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& 
   Strand* strand = context != nullptr
                        ? static_cast<Strand*>(context)
                        : RouteToApi(receiver->second.is_whole_api, message, sender, subscription);
+  if (context != nullptr && (context->awaits_move_tags || !sender.trail.empty()) &&
+      !receiver->second.is_client && IsForOtherCopy(*context, message, sender)) [[unlikely]]
+    return true;
   if (sender.asks_each_member && receiver->second.is_shared && strand->member != nullptr)
     strand = RouteGetOfHub(*strand, message, subscription);
   if (strand == nullptr) return true;

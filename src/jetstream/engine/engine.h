@@ -62,6 +62,8 @@ class Engine {
   /// After a reload. The directory, the domain and the sync interval must not have changed.
   void SetSettings(Settings settings);
   const Settings& settings() const { return context_.settings; }
+  /// It changes when another cluster turns out to have the same one.
+  void set_ack_mark(uint32_t mark) { context_.settings.ack_mark = mark; }
   /// Takes its streams from the disk. Once, after the first SetAccounts(). If it runs on a fiber,
   /// Work(), SetServers() and OnFrame() must wait for its end.
   void Load();
@@ -143,6 +145,7 @@ class Engine {
   void ForwardRequest(note::Request request, const RequestTarget& target, const Sender& sender);
   void ForwardGet(note::Request get, const std::string& stream);
   void OnGetOfHub(const Incoming& message);
+  void OnFullLink(const Incoming& message);
   void OnRequest(const Incoming& message);
   void OnEarlyRequest(const Incoming& message);
   void OnUnanswerable(const Incoming& message);
@@ -169,6 +172,7 @@ class Engine {
   EngineHandover handover_{context_};
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<Supercluster> supercluster_;
+  std::optional<Inlet> full_links_;
   base::Timer replicas_timer_ = base::Timer::Bind<&Engine::WantReplicas>(this);
   bool is_loaded_ = false;
   bool stops_ = false;

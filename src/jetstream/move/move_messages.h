@@ -22,7 +22,7 @@ struct MovePull {
   uint64_t serial = 0;
   uint64_t last_sequence = 0;
   uint64_t bytes_max = 0;
-  bool is_listening = false;  // all servers know its subscriptions
+  bool is_listening = false;  // all servers know its subscriptions, and it has room for the rest
   // In a session the source lists each removal. What was copied before it must be compared.
   uint64_t session = 0;
   uint64_t removals = 0;
@@ -66,9 +66,8 @@ struct MoveEnd {
   uint64_t messages = 0;
   std::vector<ConsumerRecord> consumers = {};
   std::vector<SourceRecord> sources = {};
-  /// MessageKey() of the publishes since the freeze. Nothing: they are not known.
-  std::optional<std::vector<uint64_t>> handled = {};
-  std::string batches = {};  // the open ones, as for an upgrade
+  std::optional<std::vector<uint64_t>> handled = {};  // only 0.3.0 uses it
+  std::string batches = {};                           // the open ones, as for an upgrade
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -122,7 +121,8 @@ struct MoveReport {
   Kind kind = Kind::kNone;
   StreamKey key = {};
   uint64_t id = 0;
-  uint64_t group = 0;  // tells a copy from the next attempt
+  uint64_t group = 0;                       // tells a copy from the next attempt
+  std::vector<std::string> consumers = {};  // see FormerHome
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -130,6 +130,7 @@ struct MoveReport {
     field("key", self.key);
     field("id", self.id);
     field("group", self.group);
+    field("consumers", self.consumers);
   }
 };
 

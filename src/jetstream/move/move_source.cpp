@@ -4,10 +4,8 @@
 
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
-#include "jetstream/move/move_relay.h"
 #include "jetstream/move/move_steps.h"
 #include "jetstream/offload/stream_offload.h"
-#include "jetstream/replication/transfer/transfer_rules.h"
 #include "jetstream/shared/wire.h"
 
 namespace martlet::jetstream {
@@ -18,25 +16,37 @@ MoveSource::MoveSource(Stream& stream, StreamWriter& writer)
       pulls_(context_, context_.settings.system_account.value(), MovePullSubject(move_.id),
              Handler::Bind<&MoveSource::OnPull>(this)) {
   checks_publishes_ = stream.config().is_hidden();
+  if (checks_publishes_) marks_.emplace(stream, subject::MoveRank::kTarget);
   stream.set_observer([this](const Operation& operation) { OnOperation(operation); });
 }
 
-// Any later leader must assume that the end has been sent.
 bool MoveSource::Follow(bool was_serving) {
   const StreamConfig& config = stream_.config();
+  if (!config.is_leaving() || config.move.value().id != move_.id) return false;
   if (was_serving && config.is_hidden()) {
-    is_draining_ = checks_publishes_ = true;
-    handled_.emplace();
+    is_draining_ = listens_ = checks_publishes_ = true;
     switches_until_ = context_.timers.now() + kSwitchMs;
+    marks_.emplace(stream_, subject::MoveRank::kTarget);
+    (void)marks_->AreKnown();
+    context_.timers.Arm(timer_, 1);
   }
-  return config.is_leaving() && config.move.value().id == move_.id;
+  return true;
 }
 
-bool MoveSource::Check(const Incoming& message) {
-  if (!is_draining_) return false;
-  if (handled_ && handled_->size() == kNotesMax) handled_.reset();
-  if (handled_) handled_->push_back(MessageKey(message, 0));
-  return true;
+// It parks a turn after it has stopped listening, so that it stores all that was queued.
+void MoveSource::OnTimer() {
+  if (listens_) {
+    context_.timers.Arm(timer_, 1);
+    if (marks_.value().AreKnown()) listens_ = false;
+    return;
+  }
+  is_draining_ = false;
+  stream_.intake().Configure();
+  stream_.OfferDirectGet();
+  // Their clients ask again, and reach the target.
+  for (const auto& [name, consumer] : stream_.consumers())
+    consumer->Finish("408 Request Timeout", true);
+  if (const std::optional<MovePull> pull = std::exchange(waiting_, std::nullopt)) Answer(*pull);
 }
 
 void MoveSource::OnOperation(const Operation& operation) {
@@ -117,34 +127,9 @@ void MoveSource::AddRemovedIds(uint64_t after, uint64_t bytes_max, MovePage& pag
   all.erase(std::ranges::unique(all, {}, &MovedMessage::sequence).begin(), all.end());
 }
 
-// What was sent before the target listened comes only here, in front of its link's PONG. A fence
-// that has timed out is repeated, but a silent cluster must not stop the move.
-bool MoveSource::HasEarlierPublishes() {
-  constexpr int kFencesMax = 4;
-  if (passed_at_ != nullptr) {
-    if (*passed_at_ == 0) return false;
-    if (*passed_at_ < fenced_at_ + Host::kClustersTimeoutMs || fences_ == kFencesMax) return true;
-  }
-  ++fences_;
-  fenced_at_ = context_.timers.now();
-  passed_at_ = std::make_shared<uint64_t>(0);
-  context_.host.AwaitClusters(
-      stream_.account_id(),
-      [at = passed_at_, &timers = context_.engine.timers] { *at = timers.now(); });
-  return false;
-}
-
-void MoveSource::Park() {
-  is_draining_ = false;
-  context_.engine.move_relays[{context_.account_name, context_.name}] =
-      std::make_shared<MoveRelay>(stream_, move_.cluster);
-  stream_.OfferDirectGet();
-}
-
 MoveEnd MoveSource::MakeEnd() {
   MoveEnd end = {.messages = log_.state().messages,
-                 .sources = stream_.storage().positions().Records(),
-                 .handled = handled_};
+                 .sources = stream_.storage().positions().Records()};
   for (const auto& [name, consumer] : stream_.consumers())
     end.consumers.push_back(consumer->Record());
   handover::Writer batches;
@@ -155,33 +140,33 @@ MoveEnd MoveSource::MakeEnd() {
 }
 
 void MoveSource::OnPull(const Incoming& message) {
+  const std::optional<MovePull> pull = ReadMovePull(message.body);
+  if (pull) is_draining_ ? (void)(waiting_ = pull) : Answer(*pull);
+}
+
+void MoveSource::Answer(MovePull pull) {
   constexpr size_t kRemovalsMax = 8 * kSliceSteps;
-  std::optional<MovePull> pull = ReadMovePull(message.body);
-  if (!pull || stream_.storage().failed()) return;
+  if (stream_.storage().failed()) return;
   if (session_ == 0) session_ = context_.random.Next() | 1U;
-  if (pull->session != session_) {
-    pull->compared_to = 0;
-    pull->removals = removals_taken_;
+  if (pull.session != session_) {
+    pull.compared_to = 0;
+    pull.removals = removals_taken_;
   }
-  if (pull->removals < removals_taken_ || pull->removals - removals_taken_ > removed_.size())
-    return;
-  for (; removals_taken_ < pull->removals; ++removals_taken_) removed_.pop_front();
-  if (is_draining_ && pull->is_listening && HasEarlierPublishes() &&
-      pull->compared_to == pull->last_sequence)
-    Park();
+  if (pull.removals < removals_taken_ || pull.removals - removals_taken_ > removed_.size()) return;
+  for (; removals_taken_ < pull.removals; ++removals_taken_) removed_.pop_front();
   const store::LogState state = log_.state();
-  MovePage page = {pull->serial,        session_,           state.first_sequence,
+  MovePage page = {pull.serial,         session_,           state.first_sequence,
                    state.last_sequence, state.last_time_ns, stream_.config().is_hidden()};
   page.removed.assign(removed_.begin(), removed_.begin() + static_cast<ptrdiff_t>(std::min(
                                                                removed_.size(), kRemovalsMax)));
   page.removals = removals_taken_ + page.removed.size();
-  if (!(pull->compared_to < pull->last_sequence ? AddRuns(*pull, page) : AddMessages(*pull, page)))
+  if (!(pull.compared_to < pull.last_sequence ? AddRuns(pull, page) : AddMessages(pull, page)))
     return;
   sent_up_to_ = std::max(sent_up_to_, page.up_to);
   if (page.up_to == page.last_sequence && page.removed.size() == removed_.size() &&
       stream_.jobs().empty()) {
     if (stream_.is_parked()) page.end = MakeEnd();
-    if (!page.is_frozen) ReportMove(stream_, MoveReport::Kind::kCaughtUp);
+    if (!page.is_frozen && pull.is_listening) ReportMove(stream_, MoveReport::Kind::kCaughtUp);
   }
   SendToOtherCopy(stream_, MovePageSubject(move_.id), ToWire(page));
 }

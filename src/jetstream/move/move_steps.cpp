@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/go_text.h"
-#include "jetstream/api/cluster_requests.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica/replica.h"
 #include "jetstream/shared/wire.h"
-#include "jetstream/strand.h"
 #include "jetstream/supercluster/own_streams.h"
+#include "jetstream/supercluster/replacements.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::jetstream {
 
@@ -17,7 +17,8 @@ void ReportMove(const Stream& stream, MoveReport::Kind kind) {
   const MoveReport report = {kind,
                              {context.account_name, context.name},
                              stream.config().move.value().id,
-                             context.member != nullptr ? ReplicaOf(context)->group().id() : 0};
+                             context.member != nullptr ? ReplicaOf(context)->group().id() : 0,
+                             stream.sources().ConsumersAtOrigins()};
   context.outbox.Defer([&engine = context.engine, body = ToWire(report)] {
     engine.host.Publish({.account = engine.settings.system_account.value(),
                          .subject = MoveReportSubject(engine.settings.gateway_name),
@@ -64,6 +65,14 @@ MoveStep NextMoveStep(const StreamDirectory& directory, const StreamKey& key, co
       return theirs ? kWait : kFinish;
   }
   return kWait;
+}
+
+// The first one decides the keys of its sources. The latest ones are for acks that are still out.
+void AddFormerHome(std::vector<FormerHome>& homes, FormerHome home) {
+  constexpr size_t kHomesMax = 8;
+  home.number = homes.empty() ? 1 : homes.back().number + 1;
+  if (homes.size() >= kHomesMax) homes.erase(homes.begin() + 1);
+  homes.push_back(std::move(home));
 }
 
 MoveSteps::MoveSteps(EngineContext& engine, const StreamDirectory& directory,
@@ -125,6 +134,9 @@ void MoveSteps::Accept(const DirectoryEntry& offer) {
   StreamConfig config;
   if (!ReadFields(offer.config, {.strict = false}, config).empty() || config.name != offer.key.name)
     return;
+  if (!directory_.Of(offer.cluster).record.is_upgraded &&
+      offer.move.value().stage == MoveStage::kCopying)
+    return Conclude(engine_, offer.key, *moves_.at(offer.key), NotUpgraded(offer.cluster));
   config.move = {MoveStage::kIncoming, offer.cluster, offer.move.value().id};
   Apply({offer.key, nullptr, std::move(config), offer.created_ns});
 }
@@ -149,9 +161,24 @@ void MoveSteps::Continue(const StreamKey& key, const std::shared_ptr<const Strea
   const bool is_known = own.stage == MoveStage::kFrozen && IsArrivalKnown(key, own.cluster);
   if (step == MoveStep::kWait || (step == MoveStep::kRelease && !is_known)) return;
   if (step == MoveStep::kRelease || step == MoveStep::kDiscard) return Apply({key, config});
+  // It must not serve again before it is set aside.
+  if (config->is_leaving() && step == MoveStep::kFinish && FindReplacement(directory_, self_, key))
+    return;
   StreamConfig after = *config;
   after.move = {step == MoveStep::kFreeze ? MoveStage::kFrozen : MoveStage::kArrived, own.cluster,
                 own.id};
+  if (step == MoveStep::kFreeze) {
+    after.move->home = {
+        .cluster = self_, .ack_mark = engine_.settings.ack_mark, .consumers = report.consumers};
+  } else if (own.stage == MoveStage::kIncoming) {
+    const DirectoryEntry* const source = directory_.Find(own.cluster, key);
+    const FormerHome unknown = {
+        .cluster = own.cluster,
+        .ack_mark = subject::AckMarkOfDomain(subject::DomainOfCluster(own.cluster))};
+    AddFormerHome(after.homes, source != nullptr && source->move
+                                   ? source->move->home.value_or(unknown)
+                                   : unknown);
+  }
   if (step == MoveStep::kFinish) {
     after.move.reset();
     if (config->is_leaving()) after.placement.reset();
@@ -165,66 +192,25 @@ void MoveSteps::Continue(const StreamKey& key, const std::shared_ptr<const Strea
   Apply({key, config, std::move(after)});
 }
 
-void MoveSteps::Apply(Change change) {
+void MoveSteps::Conclude(EngineContext& engine, const StreamKey& key, Move& move,
+                         const ApiError& error) {
   constexpr uint64_t kRetryMs = 1000;
-  const std::shared_ptr<Move> move = moves_.at(change.key);
-  const auto conclude = [move, key = change.key](EngineContext& first, const ApiError& error) {
-    move->is_changing = false;
-    move->report = {};
-    if (error) move->retries_at = first.timers.now() + kRetryMs;
-    if (std::exchange(move->error, error.text) != error.text && error)
-      first.host.Report(base::LogLevel::kWarning,
-                        "The move of JetStream stream '" + key.Label() + "' waits: " + error.text);
-  };
-  const Account* const account = engine_.find_account(change.key.account);
-  if (account == nullptr || !account->enabled()) {
-    engine_.host.WantAccount(change.key.account, false);
-    return conclude(engine_, NotEnabledForAccount());
-  }
-  if (change.before == nullptr) {
-    StreamConfig trial = change.after.value();
-    if (const ApiError error = account->Complete(false, trial)) return conclude(engine_, error);
-  }
-  if (engine_.cluster != nullptr) return conclude(engine_, ApplyInCluster(change));
-  move->is_changing = true;
+  move.is_changing = false;
+  move.report = {};
+  if (error) move.retries_at = engine.timers.now() + kRetryMs;
+  if (std::exchange(move.error, error.text) != error.text && error)
+    engine.host.Report(base::LogLevel::kWarning,
+                       "The move of JetStream stream '" + key.Label() + "' waits: " + error.text);
+}
+
+void MoveSteps::Apply(OwnChange change) {
   const StreamKey key = change.key;
-  engine_.PostTo(key.account, key.name, [conclude, change = std::move(change)](Strand& turn) {
-    turn.engine.Post(0, [conclude, error = ApplyOnServer(turn, change)](EngineContext& first) {
-      conclude(first, error);
-    });
-  });
-}
-
-ApiError MoveSteps::ApplyInCluster(const Change& change) {
-  Cluster& cluster = *engine_.cluster;
-  if (!change.after)
-    return cluster.meta().Propose({.removed_streams = {change.key}}) ? ApiError() : NoCluster();
-  if (const auto before = cluster.state().Find(change.key)) {
-    Assignment stream = *before;
-    stream.config = *change.after;
-    ++stream.config_version;
-    return Assign(cluster, std::move(stream));
-  }
-  Assignment stream = {.key = change.key, .created_ns = change.created_ns, .config = *change.after};
-  ApiError error = engine_.find_account(change.key.account)->CheckRoomInCluster(stream.config);
-  if (!error) error = cluster.servers().PlaceNew(stream);
-  return error ? error : Assign(cluster, std::move(stream));
-}
-
-ApiError MoveSteps::ApplyOnServer(Context& turn, const Change& change) {
-  Account* const account = turn.engine.find_account(change.key.account);
-  Stream* stream = turn.stream;
-  const bool is_unchanged = change.before == nullptr
-                                ? stream == nullptr
-                                : stream != nullptr && stream->config() == *change.before;
-  if (account == nullptr || turn.engine.cluster != nullptr || turn.engine.closes || !is_unchanged)
-    return {};
-  if (!change.after) return account->Delete(change.key.name);
-  if (stream != nullptr) return account->Reconfigure(*stream, *change.after);
-  if (change.after->replicas <= 1)
-    return account->Make(turn, *change.after, change.created_ns, stream);
-  std::string why = turn.host.WantCluster();
-  return why.empty() ? NoCluster() : ApiError{kNotClusteredError, std::move(why)};
+  const std::shared_ptr<Move> move = moves_.at(key);
+  move->is_changing = true;
+  ApplyOwnChange(engine_, std::move(change),
+                 [key, move](EngineContext& first, const ApiError& error) {
+                   Conclude(first, key, *move, error);
+                 });
 }
 
 void MoveSteps::Diagnose(std::vector<metrics::Diagnosis>& out) const {

@@ -9,6 +9,7 @@
 #include "jetstream/context.h"
 #include "jetstream/move/move_messages.h"
 #include "jetstream/supercluster/exchange.h"
+#include "jetstream/supercluster/own_changes.h"
 #include "metrics/diagnosis.h"
 
 namespace martlet::jetstream {
@@ -22,6 +23,9 @@ enum class MoveStep : uint8_t { kWait, kFreeze, kArrive, kFinish, kRelease, kDis
 /// What follows for a copy from the directory and its leader's report. Pure.
 MoveStep NextMoveStep(const StreamDirectory& directory, const StreamKey& key, const MoveState& own,
                       MoveReport::Kind report);
+
+/// Adds the cluster that a stream has just left. Pure.
+void AddFormerHome(std::vector<FormerHome>& homes, FormerHome home);
 
 /// It keeps nothing that the next leader would need.
 ///
@@ -48,22 +52,15 @@ class MoveSteps {
     bool is_changing = false;  // on another strand
     std::string error;
   };
-  /// No `after`: the copy is deleted. No `before`: it is created.
-  struct Change {
-    StreamKey key;
-    std::shared_ptr<const StreamConfig> before;
-    std::optional<StreamConfig> after = {};
-    int64_t created_ns = 0;
-  };
 
   /// The entry of a stream that is to come here, or null.
   const DirectoryEntry* FindOffer(const StreamKey& key) const;
   void Accept(const DirectoryEntry& offer);
   void Continue(const StreamKey& key, const std::shared_ptr<const StreamConfig>& config);
   bool IsArrivalKnown(const StreamKey& key, const std::string& target);
-  void Apply(Change change);
-  ApiError ApplyInCluster(const Change& change);
-  static ApiError ApplyOnServer(Context& turn, const Change& change);
+  void Apply(OwnChange change);
+  static void Conclude(EngineContext& engine, const StreamKey& key, Move& move,
+                       const ApiError& error);
 
   EngineContext& engine_;
   const std::string self_ = engine_.settings.gateway_name;

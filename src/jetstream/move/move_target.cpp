@@ -5,7 +5,6 @@
 #include "jetstream/account.h"
 #include "jetstream/headers.h"
 #include "jetstream/move/move_steps.h"
-#include "jetstream/replication/requests/request_router.h"
 #include "jetstream/shared/wire.h"
 
 namespace martlet::jetstream {
@@ -13,45 +12,49 @@ namespace martlet::jetstream {
 MoveTarget::MoveTarget(Stream& stream, StreamWriter& writer) : stream_(stream), writer_(writer) {
   pages_.emplace(context_, context_.settings.system_account.value(), MovePageSubject(move_.id),
                  Handler::Bind<&MoveTarget::OnPage>(this));
+  context_.awaits_move_tags = true;
   context_.timers.Arm(timer_, 1);
 }
 
 bool MoveTarget::Follow(bool /*was_serving*/) {
   if (pages_ && !stream_.config().is_hidden()) {
     pages_.reset();
+    consumer_inlets_.clear();
+    marks_.reset();
+    context_.awaits_move_tags = false;
     context_.timers.Arm(timer_, 1);
   }
-  return !stream_.config().is_leaving();
+  return !stream_.config().is_leaving() && !stream_.config().replacement;
 }
 
 bool MoveTarget::Check(const Incoming& message) {
-  if (!pages_ && kept_) HandleKept();
-  if (!kept_) return !handled_ || !handled_->Take(MessageKey(message, 0));
-  if (kept_bytes_ <= kKeptBytesMax)
-    kept_bytes_ += kept_->emplace_back(CopyOf(stream_.account(), message)).bytes();
-  return false;
+  if (pages_) {
+    held_.Add(message, false);
+    return false;
+  }
+  checks_publishes_ = false;
+  switches_until_ = 0;
+  held_.Release();
+  return true;
 }
 
-void MoveTarget::HandleKept() {
-  constexpr uint64_t kLateCopiesMs = 60'000;
-  context_.timers.Arm(timer_, kLateCopiesMs);
-  switches_until_ = 0;
-  const std::vector<note::Request> kept = std::exchange(kept_, std::nullopt).value();
-  if (!handled_) return;
-  for (const note::Request& one : kept) {
-    const Incoming message = ViewOf(stream_.account(), one);
-    one.subject.starts_with(kDirectPrefix) ? stream_.TakeDirectGet(message)
-                                           : stream_.intake().OnLatePublish(message);
+void MoveTarget::OnForConsumer(const Incoming& message) { held_.Add(message, true); }
+
+// The marks come first, so that no server sends a copy here without a tag.
+void MoveTarget::Listen() {
+  listens_ = true;
+  marks_.emplace(stream_, subject::MoveRank::kSource);
+  stream_.intake().Configure();
+  stream_.OfferDirectGet();
+  for (const std::string& filter : ConsumerFiltersOf(stream_.name())) {
+    consumer_inlets_.emplace_back(context_, stream_.account_id(), filter,
+                                  Handler::Bind<&MoveTarget::OnForConsumer>(this));
   }
 }
 
 void MoveTarget::OnTimer() {
   constexpr uint64_t kReportMs = 100;
-  if (!pages_) {
-    if (kept_) return HandleKept();
-    checks_publishes_ = false;
-    return handled_.reset();
-  }
+  if (!pages_) return (void)Check({});
   if (constexpr uint64_t kCheckMs = 500; stream_.config().offloads() && !bucket_check_.Passes())
     return context_.timers.Arm(timer_, kCheckMs);
   if (result_ == MoveReport::Kind::kNone) return Pull();
@@ -67,7 +70,9 @@ void MoveTarget::Pull() {
   if (timeout_ms_ == 0) pulled_at_ = context_.timers.now();
   timeout_ms_ = std::clamp(2 * timeout_ms_, kFirstMs, kLongestMs);
   pull_.last_sequence = log_.state().last_sequence;
-  pull_.is_listening = *is_heard_;
+  pull_.is_listening = marks_ && marks_->AreKnown() && !lacks_room_;
+  if (pull_.is_listening && switches_until_ == 0)
+    switches_until_ = context_.timers.now() + kSwitchMs;
   SendToOtherCopy(stream_, MovePullSubject(move_.id), ToWire(pull_));
   context_.timers.Arm(timer_, timeout_ms_);
 }
@@ -84,13 +89,11 @@ void MoveTarget::OnPage(const Incoming& message) {
   pull_.bytes_max = std::clamp<uint64_t>(
       context_.timers.now() < pulled_at_ + kPromptMs ? 2 * pull_.bytes_max : pull_.bytes_max / 2,
       64 << 10, 4 << 20);
-  if (page->is_frozen && !std::exchange(listens_, true)) {
-    switches_until_ = context_.timers.now() + kSwitchMs;
-    stream_.intake().Configure();
-    stream_.OfferDirectGet();
-    context_.host.AwaitClusters(stream_.account_id(), [is_heard = is_heard_] { *is_heard = true; });
-  }
   const Outcome outcome = Take(*page);
+  if (!listens_ &&
+      (page->is_frozen || (outcome == Outcome::kTaken && page->up_to == page->last_sequence)))
+    Listen();
+  if (result_ == MoveReport::Kind::kComplete) marks_.reset();
   if (outcome == Outcome::kDiverged) result_ = MoveReport::Kind::kDiverged;
   if (!std::exchange(lacks_room_, outcome == Outcome::kNoRoom) && lacks_room_)
     context_.host.Report(base::LogLevel::kWarning,
@@ -144,7 +147,7 @@ MoveTarget::Outcome MoveTarget::Take(const MovePage& page) {
   for (const MovedMessage& one : page.messages) {
     const store::StoredMessage message = {one.sequence, one.time_ns, one.subject, one.headers,
                                           one.body};
-    if (!writer_.HasRoomFor(message)) return Outcome::kNoRoom;
+    if (!writer_.HasRoomFor(message, page.is_frozen)) return Outcome::kNoRoom;
     stream_.SkipTo(one.sequence - 1, one.time_ns);
     stream_.Apply(op::Append{message});
     if (const std::string_view id = HeaderOf(one.headers, "Nats-Msg-Id");
@@ -169,7 +172,6 @@ MoveTarget::Outcome MoveTarget::TakeEnd(const MoveEnd& end) {
           one.key, one.identity, {one.places.end()[-2], one.places.back()}, true});
   }
   if (!stream_.consumers().Import(end.consumers)) return Outcome::kNoRoom;
-  if (end.handled) handled_.emplace().Assign(*end.handled);
   handover::Failure failure;
   handover::Reader batches(end.batches, failure);
   stream_.intake().Import(batches);

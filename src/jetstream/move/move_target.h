@@ -1,27 +1,24 @@
 // The leader of a stream that is coming from another cluster.
 #pragma once
 
-#include <memory>
+#include <list>
 #include <optional>
-#include <vector>
 
+#include "jetstream/move/held_requests.h"
+#include "jetstream/move/move_marks.h"
 #include "jetstream/move/move_messages.h"
 #include "jetstream/offload/move_check.h"
-#include "jetstream/replication/transfer/transfer_rules.h"
 #include "jetstream/shared/stream_move.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
 
-/// Pulls one page at a time. From the freeze on it keeps the publishes, and on arrival it handles
-/// those that the source has not.
-///
-/// Bound: kKeptBytesMax of publishes; further ones get no answer.
+/// Pulls one page at a time. When it has caught up, it subscribes and tells the source so, which
+/// promises the room for the rest. What is tagged for it waits until the stream has arrived.
 class MoveTarget final : public StreamMove {
  public:
-  static constexpr size_t kKeptBytesMax = size_t{32} << 20;
-
   MoveTarget(Stream& stream, StreamWriter& writer);
+  ~MoveTarget() override { context_.awaits_move_tags = false; }
 
   bool Follow(bool was_serving) override;
 
@@ -37,7 +34,8 @@ class MoveTarget final : public StreamMove {
   bool RemoveRange(uint64_t first, uint64_t end);
   Outcome Compare(const MovePage& page);
   Outcome TakeEnd(const MoveEnd& end);
-  void HandleKept();
+  void Listen();
+  void OnForConsumer(const Incoming& message);
 
   Stream& stream_;
   StreamWriter& writer_;
@@ -52,10 +50,9 @@ class MoveTarget final : public StreamMove {
   bool lacks_room_ = false;
   MoveCheck bucket_check_{context_, ""};
   MoveReport::Kind result_ = MoveReport::Kind::kNone;
-  const std::shared_ptr<bool> is_heard_ = std::make_shared<bool>();
-  std::optional<std::vector<note::Request>> kept_{std::in_place};
-  size_t kept_bytes_ = 0;
-  std::optional<HandledMessages> handled_;
+  std::optional<MoveMarks> marks_;    // until the source has parked
+  std::list<Inlet> consumer_inlets_;  // until it has arrived; it has no consumers at first
+  HeldRequests held_{stream_};
   Timer timer_ = Timer::Bind<&MoveTarget::OnTimer>(this);
 };
 

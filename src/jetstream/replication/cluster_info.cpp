@@ -413,7 +413,7 @@ void WriteReplicaInfo(Cluster& cluster, const Replica& replica, bool with_config
   const ReplicaStore& store = replica.store();
   if (with_config) {
     json.Key("config");
-    WriteFields(store.config(), json);
+    WriteFields(WithoutHomes(store.config()), json);
   }
   json.Member("created", std::string_view(base::GoTime(store.declared_ns())));
   WriteLogState(*store.log(), store.consumers(), json);

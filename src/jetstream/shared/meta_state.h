@@ -43,6 +43,7 @@ struct ServerRecord {
   bool has_offload = false;      // it has a bucket
   bool has_object_keys = false;  // it reads objects with keys of their own; 0.3.0 does not
   bool has_manifests = false;    // in the folders of its bucket; likewise
+  bool has_move_marks = false;   // and the rest that ClusterRecord::is_upgraded stands for
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -62,6 +63,7 @@ struct ServerRecord {
     field.Optional("has_offload", self.has_offload);
     field.Optional("has_object_keys", self.has_object_keys);
     field.Optional("has_manifests", self.has_manifests);
+    field.Optional("has_move_marks", self.has_move_marks);
   }
   friend bool operator==(const ServerRecord&, const ServerRecord&) = default;
 };

@@ -5,9 +5,11 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "jetstream/shared/stream_directory.h"
 #include "jetstream/stream/stream_config.h"
 #include "jetstream/stream_key.h"
 
@@ -28,11 +30,25 @@ class SharedNames {
   std::string OwnerOf(const StreamKey& key) const {
     const std::lock_guard lock(mutex_);
     const auto found = owners_.find(key);
-    return found == owners_.end() ? std::string() : found->second;
+    return found == owners_.end() ? std::string() : found->second.cluster;
   }
-  void SetOwner(const StreamKey& key, const std::string& cluster) {
+  /// Of that stream, as far as it is known here. Null: nothing is.
+  std::shared_ptr<const StreamConfig> ConfigOf(const StreamKey& key) {
     const std::lock_guard lock(mutex_);
-    cluster.empty() ? (void)owners_.erase(key) : (void)owners_.insert_or_assign(key, cluster);
+    const auto found = owners_.find(key);
+    if (found == owners_.end()) return nullptr;
+    Remote& remote = found->second;
+    if (remote.config == nullptr && remote.facts)
+      remote.config =
+          std::make_shared<StreamConfig>(remote.facts->ToConfig(key.name, remote.subjects));
+    return remote.config;
+  }
+  /// `entry` is that of the owner, or null.
+  void SetOwner(const StreamKey& key, const DirectoryEntry* entry) {
+    const std::lock_guard lock(mutex_);
+    if (entry == nullptr) return (void)owners_.erase(key);
+    Remote& remote = owners_[key] = {entry->cluster, entry->facts};
+    if (entry->facts && !entry->facts->origins.empty()) remote.subjects = entry->subjects;
   }
   std::vector<StreamKey> Keys() const {
     const std::lock_guard lock(mutex_);
@@ -56,8 +72,15 @@ class SharedNames {
   }
 
  private:
+  struct Remote {
+    std::string cluster;
+    std::optional<StreamFacts> facts;
+    std::vector<std::string> subjects = {};           // only where they can close a cycle
+    std::shared_ptr<const StreamConfig> config = {};  // null until it is needed
+  };
+
   mutable std::mutex mutex_;
-  std::map<StreamKey, std::string> owners_;
+  std::map<StreamKey, Remote> owners_;
   std::map<StreamKey, std::shared_ptr<const NameClaim>> claims_;
 };
 

@@ -17,6 +17,16 @@ void IndexEntry(const DirectoryEntry& entry, bool adds, StreamDirectory::OfClust
   for (size_t* const total : {&account.bytes, &cluster.bytes})
     *total = adds ? *total + entry.bytes() : *total - entry.bytes();
   cluster.digest ^= DigestOf(&entry);
+  const uint64_t sign = adds ? 1 : UINT64_MAX;
+  if (entry.move) {
+    account.moves += sign;
+  } else if (entry.exists) {
+    const StreamFacts facts = entry.facts.value_or(StreamFacts());
+    StreamDirectory::OfTier& tier = account.tiers[TierOf(facts.replicas)];
+    tier.streams += sign;
+    (facts.is_in_memory ? tier.reserved_memory : tier.reserved_store) +=
+        sign * static_cast<uint64_t>(std::max<int64_t>(facts.max_bytes, 0));
+  }
   if (account.bytes == 0) cluster.accounts.erase(entry.key.account);
 }
 
@@ -28,7 +38,17 @@ size_t DirectoryEntry::bytes() const {
   for (const auto* const list : {&subjects, &claimed_subjects}) {
     for (const std::string& subject : *list) sum += kOverhead + subject.size();
   }
+  for (size_t i = 0; facts && i < facts->origins.size(); ++i)
+    sum += kOverhead + facts->origins[i].name.size() + facts->origins[i].filter.size();
   return sum;
+}
+
+bool HasAnyOf(const DirectoryEntry& entry, const std::vector<std::string>& subjects) {
+  subject::FilterTree<bool> own;
+  for (const std::string& subject : entry.subjects) own.Add(subject, true);
+  return std::ranges::any_of(subjects, [&](const std::string& one) {
+    return !own.ForEachOverlapping(one, [](bool) { return false; });
+  });
 }
 
 uint64_t HashOfKey(const StreamKey& key) {

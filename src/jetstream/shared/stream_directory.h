@@ -1,6 +1,7 @@
 // Which cluster of a supercluster has which stream. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -8,7 +9,9 @@
 #include <vector>
 
 #include "jetstream/shared/move_state.h"
+#include "jetstream/shared/stream_facts.h"
 #include "jetstream/stream_key.h"
+#include "jetstream/totals.h"
 #include "subject/filter_tree.h"
 
 namespace martlet::jetstream {
@@ -28,6 +31,8 @@ struct DirectoryEntry {
   // Of a stream that is leaving.
   std::string config = {};
   int64_t created_ns = 0;
+  /// Of an existing stream, while all clusters are upgraded: one that is not would drop them.
+  std::optional<StreamFacts> facts = {};
 
   bool is_removed() const { return !exists && !is_claimed; }
   /// Whether a stream that its cluster has under this name is the rightful one.
@@ -47,8 +52,24 @@ struct DirectoryEntry {
     field.Optional("move", self.move);
     field.Optional("config", self.config);
     field.Optional("created", self.created_ns);
+    field.Optional("facts", self.facts);
   }
   friend bool operator==(const DirectoryEntry&, const DirectoryEntry&) = default;
+};
+
+/// An operator has given up a cluster. That lasts until it is back, and none of its streams has a
+/// name or a subject that is in use here.
+struct GivenUp {
+  using IsObject = void;
+  std::string cluster;
+  std::vector<StreamKey> twins = {};  // its streams that were in conflict before, and so may stay
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("cluster", self.cluster);
+    field("twins", self.twins);
+  }
+  friend bool operator==(const GivenUp&, const GivenUp&) = default;
 };
 
 struct ClusterRecord {
@@ -59,6 +80,9 @@ struct ClusterRecord {
   bool is_forgotten = false;
   std::vector<std::string> voters = {};  // the clusters of which it needs a majority, sorted
   std::vector<std::vector<std::string>> server_tags = {};
+  bool is_upgraded = false;  // none of its servers runs 0.3.0 or older
+  uint64_t servers = 0;      // also those that `server_tags` lacks; 0: unknown
+  std::vector<GivenUp> given_up = {};
 
   bool is_member() const { return version != 0; }
 
@@ -70,6 +94,9 @@ struct ClusterRecord {
     field("is_forgotten", self.is_forgotten);
     field("voters", self.voters);
     field("server_tags", self.server_tags);
+    field.Optional("is_upgraded", self.is_upgraded);
+    field.Optional("servers", self.servers);
+    field.Optional("given_up", self.given_up);
   }
   friend bool operator==(const ClusterRecord&, const ClusterRecord&) = default;
 };
@@ -97,6 +124,9 @@ uint64_t HashOfKey(const StreamKey& key);
 /// What it adds to the digest of its cluster; 0 for null.
 uint64_t DigestOf(const DirectoryEntry* entry);
 
+/// Whether that existing stream has a subject that overlaps one of these.
+bool HasAnyOf(const DirectoryEntry& entry, const std::vector<std::string>& subjects);
+
 /// One cluster's copy, with its own entries.
 ///
 /// Bound: whoever makes a change keeps the three limits.
@@ -106,8 +136,16 @@ class StreamDirectory {
   static constexpr size_t kClusterBytesMax = size_t{64} << 20;
   static constexpr size_t kAccountBytesMax = size_t{16} << 20;  // in one cluster
 
+  /// Of the streams with one number of replicas that are not moving. Sums wrap around.
+  struct OfTier {
+    uint64_t streams = 0;
+    uint64_t reserved_memory = 0;  // for one replica of each
+    uint64_t reserved_store = 0;
+  };
   struct OfAccount {
     size_t bytes = 0;
+    size_t moves = 0;
+    std::array<OfTier, kTiers> tiers = {};
     subject::FilterTree<const DirectoryEntry*> by_subject;
   };
   struct OfCluster {

@@ -17,7 +17,7 @@ class StreamMove {
   bool Admit(const Incoming& message) { return !checks_publishes_ || Check(message); }
   /// Whether a frozen source still takes publishes, acks and direct gets.
   bool is_draining() const { return is_draining_; }
-  /// Whether a target subscribes to its subjects already.
+  /// Whether the stream subscribes to its subjects.
   bool listens() const { return listens_; }
 
   /// Whether a change of leader or an upgrade should wait, since publishes would get no answer.

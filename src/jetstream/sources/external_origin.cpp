@@ -73,10 +73,13 @@ void ExternalOrigin::Leave() {
 // Streams of two clusters may have the same name, account and domain. Other origins keep the plain
 // name when a server gets gateways, because a work queue takes no second consumer.
 std::string ExternalOrigin::OwnName() {
-  if (!source_.external) return feed_.consumer();  // in one JetStream, and either stream may move
+  // In one JetStream either stream may move.
+  if (!source_.external || feed_.has_former_name()) return feed_.consumer();
   is_in_other_cluster_ = is_in_other_cluster_ || context_.interest.IsBehindGateway(account_, api_);
   if (!is_in_other_cluster_) return feed_.consumer();
-  return feed_.consumer() + "-" + auth::ShortHash(context_.settings.gateway_name);
+  const std::vector<FormerHome>& homes = target_.config().homes;
+  return feed_.consumer() + "-" +
+         auth::ShortHash(homes.empty() ? context_.settings.gateway_name : homes.front().cluster);
 }
 
 void ExternalOrigin::DeleteConsumer() {

@@ -58,6 +58,9 @@ class ExternalOrigin {
   ExternalOrigin(const ExternalOrigin&) = delete;
   ExternalOrigin& operator=(const ExternalOrigin&) = delete;
 
+  /// The name of its consumer. Empty: it has not found out yet where the origin is.
+  std::string KnownName() { return heard_ns() != 0 ? OwnName() : std::string(); }
+
   /// All that was taken is committed. Begins to ask unless it has.
   void Continue();
   bool has_batch() const { return !batches_.empty(); }

@@ -46,9 +46,16 @@ std::string SourceConsumerName(const Stream& target, std::string_view of_one) {
   const std::string& domain = target.context().settings.options.domain;
   if (!domain.empty()) text += " " + domain;
   text = auth::ShortHash(text);
-  if (target.config().mirror) return "JS_MIRROR_" + text;
   if (!of_one.empty()) text.append(" ").append(of_one);
-  return "JS_SRC_" + auth::ShortHash(text);
+  const std::string name =
+      target.config().mirror ? "JS_MIRROR_" + text : "JS_SRC_" + auth::ShortHash(text);
+  // A move changes no name, or a work queue would keep its messages for the former one.
+  for (const FormerHome& home : target.config().homes) {
+    for (const std::string& former : home.consumers) {
+      if (former.starts_with(name)) return former;
+    }
+  }
+  return name;
 }
 
 SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string consumer)
@@ -62,8 +69,15 @@ SourceFeed::SourceFeed(Stream& target, const StreamSource& source, std::string c
     if (mapping.destination.empty()) continue;  // only a filter
     transform.emplace(mapping.source.empty() ? ">" : mapping.source, mapping.destination);
   }
+  for (const FormerHome& home : target.config().homes)
+    has_former_name_ |= std::ranges::count(home.consumers, consumer_) > 0;
   if (source_.consumer || IsExternal(context_.settings, source_))
     external_ = std::make_unique<ExternalOrigin>(*this, target);
+}
+
+std::string SourceFeed::ConsumerAtOrigin() const {
+  if (!source_.external || source_.consumer) return {};
+  return external_ == nullptr ? consumer_ : external_->KnownName();
 }
 
 void SourceFeed::FindRemoteOrigin() {

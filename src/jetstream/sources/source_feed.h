@@ -53,6 +53,10 @@ class SourceFeed {
   const StreamSource& source() const { return source_; }
   /// The name of its consumer, if the origin needs one.
   const std::string& consumer() const { return consumer_; }
+  /// The name that it has there, if that depends on the cluster of its stream. Else it is empty.
+  std::string ConsumerAtOrigin() const;
+  /// Whether `consumer()` is such a name, from a cluster that its stream has left.
+  bool has_former_name() const { return has_former_name_; }
   uint64_t id() const { return id_; }
   /// Messages of the origin that it has yet to store, as of the last reply.
   uint64_t lag() const {
@@ -120,6 +124,7 @@ class SourceFeed {
   const uint64_t id_ = ++context_.engine.feeds_made;
   const StreamSource source_;
   const std::string consumer_;
+  bool has_former_name_ = false;
   std::vector<std::optional<subject::Transform>> transforms_;
   store::SubjectFilter filter_;
   int64_t origin_created_ns_ = 0;  // of the stream that it reads; 0: none

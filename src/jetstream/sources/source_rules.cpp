@@ -87,6 +87,12 @@ bool IsDomainApi(std::string_view prefix) {
          std::ranges::count(prefix, '.') == 2;
 }
 
+bool IsOfOthers(const ExternalStream& external, const std::string& domain,
+                const std::string& cluster) {
+  return (domain.empty() || external.api_prefix != "$JS." + domain + ".API") &&
+         (cluster.empty() || external.api_prefix != subject::ApiOfCluster(cluster));
+}
+
 ApiError CheckMirror(const Settings& settings, const FindConfig& find, bool pedantic,
                      StreamConfig& config) {
   if (ApiError error = CheckMirrorOptions(config)) return error;
@@ -117,7 +123,7 @@ ApiError CheckEachSource(const Settings& settings, const FindConfig& find,
   std::set<std::string> consumers;
   for (const StreamSource& source : config.sources) {
     if (!IsAssetName(source.name)) return {10141, "sourced stream name is invalid"};
-    if (!keys.insert(PositionKey(settings, source)).second) {
+    if (!keys.insert(PositionKey(settings, config, source)).second) {
       return {10140, "duplicate source configuration detected"};
     }
     if (ApiError error = CheckFilters(source, kSourceFaults)) return error;
@@ -187,11 +193,8 @@ std::string StreamSource::Key() const {
 }
 
 bool IsExternal(const Settings& settings, const StreamSource& source) {
-  if (!source.external) return false;
-  const std::string& api = source.external->api_prefix;
-  const std::string& domain = settings.options.domain;
-  return (domain.empty() || api != "$JS." + domain + ".API") &&
-         (settings.gateway_name.empty() || api != subject::ApiOfCluster(settings.gateway_name));
+  return source.external &&
+         IsOfOthers(*source.external, settings.options.domain, settings.gateway_name);
 }
 
 // The server sets `mirror_direct` by itself, so that is nobody's consent to stale reads.
@@ -264,9 +267,13 @@ std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror) {
   return (has_own ? source.external->deliver_prefix : "$JS") + (is_mirror ? ".M." : ".S.");
 }
 
-std::string PositionKey(const Settings& settings, const StreamSource& source) {
+std::string PositionKey(const Settings& settings, const StreamConfig& config,
+                        const StreamSource& source) {
+  const std::string& home =
+      config.homes.empty() ? settings.gateway_name : config.homes.front().cluster;
   std::string hashes;
-  if (IsExternal(settings, source)) hashes = ":" + auth::ShortHash(ApiPrefixOf(settings, source));
+  if (source.external && IsOfOthers(*source.external, settings.options.domain, home))
+    hashes = ":" + auth::ShortHash(source.external->api_prefix);
   if (source.consumer) hashes += ":C=" + auth::ShortHash(source.consumer->name);
   return source.Key().insert(source.name.size(), hashes);
 }

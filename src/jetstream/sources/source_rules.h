@@ -34,7 +34,8 @@ ApiError CheckExternal(const Settings& settings, const StreamSource& source);
 /// How the deliver subjects for an external origin begin, up to their last token.
 std::string DeliverPrefixOf(const StreamSource& source, bool is_mirror);
 /// StreamSource::Key(), with hashes of an external API and of a named consumer, as in the
-/// reference.
-std::string PositionKey(const Settings& settings, const StreamSource& source);
+/// reference. It stays as it was in the first cluster of the stream with that configuration.
+std::string PositionKey(const Settings& settings, const StreamConfig& config,
+                        const StreamSource& source);
 
 }  // namespace martlet::jetstream

@@ -42,7 +42,7 @@ void StreamSources::Configure() {
         [&] { return std::make_unique<MirrorFeed>(stream_, *config_.mirror, consumer); });
   }
   for (const StreamSource& source : config_.sources) {
-    const std::string key = PositionKey(context_.settings, source);
+    const std::string key = PositionKey(context_.settings, config_, source);
     const auto same = std::count_if(config_.sources.begin(), config_.sources.end(),
                                     [&](const auto& other) { return other.name == source.name; });
     const std::string consumer = SourceConsumerName(stream_, same > 1 ? key : std::string());
@@ -89,7 +89,7 @@ void StreamSources::OfferOriginGets() {
   if (answers && IsExternal(context_.settings, *config_.mirror)) {
     answers = AnswersForExternal(*config_.mirror);
   } else if (answers && WhyNoMirrorDirect(context_.settings, config_).empty()) {
-    origin = stream_.account().listing().Find(config_.mirror->name).config;
+    origin = stream_.account().FindAnywhere(config_.mirror->name);
     answers = AnswersForLocal(origin != nullptr);
   } else {
     answers = false;
@@ -105,7 +105,7 @@ void StreamSources::OfferOriginGets() {
 bool StreamSources::keeps_origin_gets() const {
   return origin_gets_ != nullptr &&
          (IsExternal(context_.settings, *config_.mirror) ||
-          stream_.account().listing().Find(config_.mirror->name).config != nullptr);
+          stream_.account().FindAnywhere(config_.mirror->name) != nullptr);
 }
 
 void StreamSources::ResumeOriginGets() {
@@ -188,6 +188,15 @@ Copied StreamSources::Copy(const store::StoredMessage& original, std::string_vie
   error = writer_.Store(headers, stored, original.body, sequence, duplicate, &original);
   if (error) ReportRefusedMessage(stream_, error);
   return error ? Copied::kRefused : duplicate ? Copied::kDuplicate : Copied::kStored;
+}
+
+std::vector<std::string> StreamSources::ConsumersAtOrigins() const {
+  std::vector<std::string> names;
+  for (const std::unique_ptr<SourceFeed>& feed : feeds_) {
+    if (std::string name = feed->ConsumerAtOrigin(); !name.empty())
+      names.push_back(std::move(name));
+  }
+  return names;
 }
 
 void StreamSources::WriteInfo(json::Writer& json) const {

@@ -70,6 +70,8 @@ class StreamSources {
               ApiError& error);
   /// The member `mirror` or `sources`, if there is any.
   void WriteInfo(json::Writer& json) const;
+  /// See SourceFeed::ConsumerAtOrigin().
+  std::vector<std::string> ConsumersAtOrigins() const;
 
  private:
   bool AnswersForExternal(const StreamSource& origin);

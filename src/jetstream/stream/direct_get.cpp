@@ -31,6 +31,11 @@ DirectGet::DirectGet(Context& context, AccountId account, const std::string& ori
       is_shared_(true),
       subject_(std::string(kDirectPrefix) + origin) {}
 
+// In the group, a copy that has not arrived would take requests away from the one that serves.
+bool DirectGet::Shares(const Context& context) {
+  return context.settings.options.replica_reads && !context.awaits_move_tags;
+}
+
 EngineContext::Receiver DirectGet::ReceiverOf(Handler handler) {
   return {.handler = handler, .context = &context_, .is_shared = is_shared_};
 }

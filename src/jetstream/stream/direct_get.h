@@ -68,7 +68,7 @@ class DirectGet {
   bool is_outdated() const { return is_shared_ != Shares(context_); }
 
  private:
-  static bool Shares(const Context& context) { return context.settings.options.replica_reads; }
+  static bool Shares(const Context& context);
   EngineContext::Receiver ReceiverOf(Handler handler);
   bool IsForOtherCopy(const Incoming& message) const;
   void OnRequest(const Incoming& message);

@@ -69,9 +69,7 @@ void Stream::FollowMove(bool was_serving) {
 }
 
 void Stream::OfferDirectGet() {
-  // In a queue group, a source that has stopped would take them away from the target.
-  if (!config_.allow_direct || !listens() ||
-      (config_.is_leaving() && is_parked() && context_.settings.options.replica_reads)) {
+  if (!config_.allow_direct || !listens()) {
     direct_get_.reset();
   } else if (!direct_get_ || direct_get_->is_outdated()) {
     // The new subscriptions come first, or a request in between would find no responders.
@@ -93,6 +91,15 @@ void Stream::Update(StreamConfig config) {
   const bool is_promoted =
       !config.mirror && (config_.mirror || config_.metadata.contains(kLastSequenceKey));
   const bool was_hidden = config_.is_hidden();
+  if (config.replacement && !config_.replacement) {
+    context_.host.Report(base::LogLevel::kError,
+                         "JetStream has set stream '" + Label() + "' aside at sequence " +
+                             std::to_string(log_.state().last_sequence) + ", stored at " +
+                             base::GoTime(log_.state().last_time_ns) + ": cluster " +
+                             base::GoQuote(config.replacement->cluster) +
+                             " had given this one up, and has replaced it with stream " +
+                             base::GoQuote(config.replacement->stream));
+  }
   config_ = std::move(config);
   FollowMove(!was_hidden);
   Configure();

@@ -88,9 +88,7 @@ class Stream {
   const StreamSources& sources() const { return sources_; }
 
   // On its way to or from another cluster; see StreamMove.
-  bool listens() const {
-    return !config_.Is(MoveStage::kIncoming) || (move_ != nullptr && move_->listens());
-  }
+  bool listens() const { return !config_.is_hidden() || (move_ != nullptr && move_->listens()); }
   bool Admit(const Incoming& message) {
     return move_ == nullptr ? !config_.is_hidden() : move_->Admit(message);
   }

@@ -190,12 +190,27 @@ struct StreamConfig {
   PersistMode persist_mode = PersistMode::kDefault;
   bool allow_batched = false;
   std::map<std::string, std::string> metadata;
-  std::optional<MoveState> move;  // only servers set it
+  // Only servers set these; see KeepPlace().
+  std::optional<MoveState> move;
+  std::vector<FormerHome> homes;  // the first one, and the latest ones
+  std::optional<Replacement> replacement;
 
   bool Is(MoveStage stage) const { return move && move->stage == stage; }
   bool is_leaving() const { return Is(MoveStage::kCopying) || Is(MoveStage::kFrozen); }
   /// Whether requests are not for this copy.
-  bool is_hidden() const { return Is(MoveStage::kFrozen) || Is(MoveStage::kIncoming); }
+  bool is_hidden() const {
+    return Is(MoveStage::kFrozen) || Is(MoveStage::kIncoming) || replacement;
+  }
+  /// How many moves it has taken to bring this copy here.
+  uint64_t moves() const {
+    return (homes.empty() ? 0 : homes.back().number) + (Is(MoveStage::kIncoming) ? 1 : 0);
+  }
+  /// Takes from `other` what servers have recorded about the stream's place among the clusters.
+  void KeepPlace(const StreamConfig& other) {
+    move = other.move;
+    homes = other.homes;
+    replacement = other.replacement;
+  }
   bool offloads() const { return !metadata.empty() && metadata.contains(kOffloadAfterKey); }
   /// What it reserves on each of its servers.
   int64_t local_max_bytes() const { return max_bytes <= 0 || offloads() ? 0 : max_bytes; }
@@ -241,9 +256,17 @@ struct StreamConfig {
     field.Optional("allow_batched", self.allow_batched);
     field.Optional("metadata", self.metadata);
     field.Optional("martlet_move", self.move);
+    field.Optional("martlet_homes", self.homes);
+    field.Optional("martlet_replacement", self.replacement);
   }
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };
+
+/// As clients see it, who may pass it on to a server that refuses unknown fields.
+inline StreamConfig WithoutHomes(StreamConfig config) {
+  config.homes.clear();
+  return config;
+}
 
 /// Finds a stream of the same account. Null: there is none.
 using FindConfig = std::function<const StreamConfig*(std::string_view name)>;

@@ -25,7 +25,7 @@ bool IsSubject(std::string_view subject) {
 
 StreamDraft::StreamDraft(store::Disk* disk, const std::string& id, StreamConfig config)
     : config_(std::move(config)) {
-  config_.move.reset();
+  config_.KeepPlace({});
   if (disk != nullptr && config_.storage == Storage::kFile) {
     files_ = std::make_unique<StreamFiles>(*disk, id);
   }

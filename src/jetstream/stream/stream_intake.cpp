@@ -80,7 +80,7 @@ StreamIntake::StreamIntake(Stream& stream, StreamWriter& writer)
 void StreamIntake::Configure() {
   if (!config_.allow_atomic) atomic_batches_.Clear();
   if (!config_.allow_batched) fast_batches_.Clear();
-  if (!stream_.listens()) return;
+  if (!stream_.listens()) return inlets_.clear();
   for (const std::string& subject : config_.subjects) {
     if (HasWhitespace(subject)) continue;  // stored by an earlier release
     std::unique_ptr<Inlet>& inlet = inlets_[subject];

@@ -262,10 +262,14 @@ ApiError StreamWriter::CheckWritable(std::string_view headers, std::string_view 
   return IsOverServerLimit() ? ServerFull() : ApiError();
 }
 
-bool StreamWriter::HasRoomFor(const store::StoredMessage& message) {
-  return !stream_.storage().failed() &&
-         !IsServerFull(message.subject, message.headers, message.body) &&
-         !stream_.account().IsFull(config_, UncountedBytes()) &&
+bool StreamWriter::HasRoomFor(const store::StoredMessage& message, bool is_promised) {
+  const bool has_files = config_.storage == Storage::kFile && context_.disk != nullptr;
+  const bool is_full = is_promised
+                           ? has_files && !context_.engine.HasDiskRoom(log_.SizeOf(
+                                              message.subject, message.headers, message.body))
+                           : IsServerFull(message.subject, message.headers, message.body) ||
+                                 stream_.account().IsFull(config_, UncountedBytes());
+  return !stream_.storage().failed() && !is_full &&
          std::max(context_.engine.memory_level(), context_.peer_memory_level) <
              base::MemoryLevel::kShort;
 }

@@ -60,7 +60,8 @@ class StreamWriter {
   /// size of the message, and the server's limits.
   ApiError CheckWritable(std::string_view headers, std::string_view body) const;
   /// Whether the server and the account have, whatever the limits of the stream.
-  bool HasRoomFor(const store::StoredMessage& message);
+  /// If the room `is_promised`, only the disk and the memory count.
+  bool HasRoomFor(const store::StoredMessage& message, bool is_promised);
   /// Stores and republishes a delete marker, which no limit refuses, for the message `expired`.
   void StoreMarker(std::string_view subject, uint64_t expired);
 

@@ -3,7 +3,10 @@
 #include "jetstream/shared/wire.h"
 #include "jetstream/strands.h"
 #include "jetstream/supercluster/name_rules.h"
+#include "jetstream/supercluster/own_changes.h"
+#include "jetstream/supercluster/own_streams.h"
 #include "jetstream/supercluster/requests.h"
+#include "jetstream/supercluster/supercluster.h"
 
 namespace martlet::jetstream {
 
@@ -38,6 +41,36 @@ ClusterCalls::Texts ClusterCalls::Call(CallMessage::Kind kind, const std::string
   return std::move(replies_.extract(id).mapped());
 }
 
+ApiError ClusterCalls::PurgeElsewhere(const std::string& account) {
+  Texts asked;
+  for (const auto& [name, cluster] : store_.directory().clusters()) {
+    if (name != engine_.settings.gateway_name && cluster.accounts.contains(account)) asked[name];
+  }
+  const Texts replies = Call(CallMessage::Kind::kPurge, account, asked);
+  for (const auto& [name, texts] : asked) {
+    if (!replies.contains(name)) return ClusterUnreachable(name);
+  }
+  return {};
+}
+
+// Without a reply the caller asks again.
+void ClusterCalls::Purge(const CallMessage& call) {
+  if (!store_.term() || !store_.is_settled()) return;
+  const auto open = std::make_shared<size_t>(1);
+  const auto done = [open, sender = call.sender, id = call.id](EngineContext& first,
+                                                               const ApiError& error) {
+    if (!error && --*open == 0 && first.supercluster != nullptr)
+      first.supercluster->calls().Send(sender, {.id = id});
+  };
+  for (const StreamKey& key : OwnKeys(engine_, store_.directory())) {
+    auto config = key.account == call.account ? OwnStream(engine_, key).config : nullptr;
+    if (config == nullptr) continue;
+    ++*open;
+    ApplyOwnChange(engine_, {key, std::move(config)}, done);
+  }
+  done(engine_, {});
+}
+
 void ClusterCalls::Watch(const std::string& cluster, note::Request request) {
   constexpr uint64_t kTimeoutMs = 4000;
   std::deque<Watched>& all = watched_[cluster];
@@ -63,6 +96,12 @@ void ClusterCalls::OnMessage(const Incoming& message) {
   if (call->kind != CallMessage::Kind::kReply) {
     if (!store_.term() || !store_.is_settled()) return;
     if (call->kind == CallMessage::Kind::kNames) return Answer(Strands::Current(), *call);
+    if (call->kind == CallMessage::Kind::kPurge) {
+      Strand& meta = engine_.strands->Of({}, kMetaStrand);
+      if (meta.posted_calls() < kWaitingMax)
+        meta.Post([this, asked = *std::move(call)](Strand&) { Purge(asked); });
+      return;
+    }
     Strand& strand = engine_.strands->Of(call->account, " remote lists");
     if (strand.posted_calls() < kWaitingMax)
       strand.Post([this, asked = *std::move(call)](Strand& turn) { Answer(turn, asked); });

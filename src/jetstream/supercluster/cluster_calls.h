@@ -25,6 +25,8 @@ class ClusterCalls {
 
   /// Waits for the replies, and leaves out the clusters that give none.
   Texts Call(CallMessage::Kind kind, const std::string& account, const Texts& arguments);
+  /// Has all other clusters delete the account's streams, and waits for that.
+  ApiError PurgeElsewhere(const std::string& account);
   /// Fails a forwarded request unless that cluster replies to a later ping in time.
   void Watch(const std::string& cluster, note::Request request);
   void Tick();
@@ -39,6 +41,7 @@ class ClusterCalls {
 
   void OnMessage(const Incoming& message);
   void Answer(Context& turn, const CallMessage& call);
+  void Purge(const CallMessage& call);
   void Send(const std::string& cluster, CallMessage message);
 
   EngineContext& engine_;

@@ -4,6 +4,7 @@
 
 #include "jetstream/replication/cluster.h"
 #include "jetstream/shared/wire.h"
+#include "jetstream/sources/source_rules.h"
 #include "jetstream/supercluster/own_streams.h"
 #include "subject/subject.h"
 
@@ -13,7 +14,9 @@ DirectoryLeader::DirectoryLeader(EngineContext& engine, DirectoryStore& store)
     : engine_(engine),
       directory_(store.directory()),
       changed_(OwnKeys(engine, directory_)),
-      exchange_(directory_, self_, static_cast<uint64_t>(engine.ReadClock())) {}
+      exchange_(directory_, self_, static_cast<uint64_t>(engine.ReadClock())) {
+  for (const StreamKey& key : changed_) replacements_.OnChanged(key);
+}
 
 std::vector<std::vector<std::string>> DirectoryLeader::ServerTags() const {
   if (engine_.cluster == nullptr) return {engine_.settings.server_tags};
@@ -26,7 +29,13 @@ std::vector<std::vector<std::string>> DirectoryLeader::ServerTags() const {
 
 // A copy that does not serve only claims the name, so requests wait for the one that does.
 void DirectoryLeader::AddMove(const DirectoryEntry* before, DirectoryEntry& entry) const {
-  const auto [config, created_ns] = OwnStream(engine_, entry.key);
+  auto [config, created_ns] = OwnStream(engine_, entry.key);
+  // A copy that is only being made must not pass for a twin.
+  if (config == nullptr && engine_.cluster == nullptr &&
+      engine_.directory.HasStreamsOf(entry.key.account)) {
+    auto taken = engine_.directory.CatalogOf(entry.key.account).FindTaken(entry.key.name);
+    if (taken != nullptr && taken->Is(MoveStage::kIncoming)) config = std::move(taken);
+  }
   if (config == nullptr && before != nullptr && before->move) entry = *before;
   if (config == nullptr || !config->move) return;
   entry.move = config->move;
@@ -40,14 +49,34 @@ void DirectoryLeader::AddMove(const DirectoryEntry* before, DirectoryEntry& entr
   entry.is_claimed = true;
 }
 
+StreamFacts DirectoryLeader::FactsOf(const StreamConfig& config) const {
+  StreamFacts facts = {config.replicas,    config.storage == Storage::kMemory,
+                       config.max_bytes,   config.max_message_bytes,
+                       config.max_age_ns,  config.allow_message_ttl,
+                       config.allow_direct};
+  if (config.mirror && !IsExternal(engine_.settings, *config.mirror))
+    facts.origins.push_back({config.mirror->name, {}});
+  for (const StreamSource& source : config.sources) {
+    if (!IsExternal(engine_.settings, source))
+      facts.origins.push_back({source.name, source.filter});
+  }
+  return facts;
+}
+
 void DirectoryLeader::AddOwnEntries(uint64_t version, DirectoryChange& change) {
   for (size_t bytes = 0; !changed_.empty() && bytes < DirectoryExchange::kPageBytes;) {
     const StreamKey key = std::move(changed_.extract(changed_.begin()).value());
     const DirectoryEntry* const before = directory_.Find(self_, key);
     DirectoryEntry entry = {self_, key, before != nullptr ? before->version : 0};
     const bool is_confirmed = requests_.TakeConfirmation(key);
-    if (auto subjects = OwnSubjects(engine_, directory_, key)) {
+    const auto config = OwnStream(engine_, key).config;
+    if (auto subjects = OwnSubjects(engine_, directory_, key);
+        subjects && (config == nullptr || !config->replacement)) {
       entry.exists = true;
+      if (has_facts_)
+        entry.facts = config != nullptr   ? FactsOf(*config)
+                      : before != nullptr ? before->facts
+                                          : std::nullopt;
       entry.is_confirmed = before != nullptr && (is_confirmed || before->holds_name());
       entry.subjects = *std::move(subjects);
       std::erase_if(entry.subjects, [](const auto& one) { return !subject::IsValidFilter(one); });
@@ -95,6 +124,21 @@ DirectoryChange DirectoryLeader::Prepare(std::vector<SyncMessage> messages) {
   own.name = self_;
   own.voters = VotersOf(directory_, self_, links_);
   own.server_tags = ServerTags();
+  own.is_upgraded =
+      engine_.registry->ServersWithout(engine_, &ServerRecord::has_move_marks).empty();
+  own.servers = engine_.host.CountServers();
+  if (constexpr uint64_t kCheckMs = 250; engine_.timers.now() >= checks_returns_at_) {
+    checks_returns_at_ = engine_.timers.now() + kCheckMs;
+    std::erase_if(own.given_up,
+                  [&](const GivenUp& one) { return HasYielded(directory_, self_, one); });
+  }
+  const bool has_facts =
+      own.is_upgraded && std::ranges::all_of(directory_.clusters(), [&](const auto& one) {
+        return one.first == self_ || !one.second.record.is_member() ||
+               one.second.record.is_upgraded;
+      });
+  if (std::exchange(has_facts_, has_facts) != has_facts)
+    changed_.merge(OwnKeys(engine_, directory_));
   if (has_begun_ && own == stored) requests_.Advance();
   DirectoryChange change = exchange_.Receive(std::move(messages), engine_.timers.now());
   AddOutsiders(change);

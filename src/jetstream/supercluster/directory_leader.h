@@ -10,6 +10,7 @@
 #include "jetstream/supercluster/directory_store.h"
 #include "jetstream/supercluster/exchange.h"
 #include "jetstream/supercluster/pending_requests.h"
+#include "jetstream/supercluster/replacements.h"
 
 namespace martlet::jetstream {
 
@@ -23,12 +24,14 @@ class DirectoryLeader {
   DirectoryLeader(EngineContext& engine, DirectoryStore& store);
 
   MoveSteps& moves() { return moves_; }
+  Replacements& replacements() { return replacements_; }
   PendingRequests& requests() { return requests_; }
   const PendingRequests& requests() const { return requests_; }
   /// A stream or any entry of that name has changed.
   void OnChanged(const StreamKey& key) {
     changed_.insert(key);
     moves_.OnChanged(key);
+    replacements_.OnChanged(key);
   }
   bool has_changes() const { return !changed_.empty(); }
 
@@ -42,6 +45,7 @@ class DirectoryLeader {
   void AddMove(const DirectoryEntry* before, DirectoryEntry& entry) const;
   void AddOutsiders(DirectoryChange& change);
   void ConfirmSome();
+  StreamFacts FactsOf(const StreamConfig& config) const;
   std::vector<std::vector<std::string>> ServerTags() const;
 
   EngineContext& engine_;
@@ -52,7 +56,10 @@ class DirectoryLeader {
   DirectoryExchange exchange_;
   PendingRequests requests_{engine_, directory_, exchange_, links_, changed_};
   MoveSteps moves_{engine_, directory_, exchange_};
+  Replacements replacements_{engine_, directory_};
   bool has_begun_ = false;
+  bool has_facts_ = false;  // in the own entries
+  uint64_t checks_returns_at_ = 0;
   std::map<std::string, uint64_t> outside_since_;
   std::map<StreamKey, uint64_t> unconfirmed_;  // and when each is asked for
 };

@@ -16,7 +16,8 @@ void LocalMarks::Review(const StreamDirectory& directory, const StreamKey& key) 
   auto subjects = OwnSubjects(context_.engine, directory, key);
   if (!subjects && own != nullptr && own->exists)
     subjects = own->subjects;  // as in a new meta group
-  if (is_shared || moves || !subjects) return (void)marks_.erase(key);
+  if (is_shared || moves || !subjects || (config != nullptr && config->replacement))
+    return (void)marks_.erase(key);
   std::erase_if(*subjects, [](const std::string& one) { return !one.starts_with('$'); });
   subjects->insert(
       subjects->end(),

@@ -21,7 +21,8 @@ bool IsValidEntry(const DirectoryEntry& entry) {
 
 bool IsValidRecord(const ClusterRecord& record) {
   return !record.name.empty() && record.is_member() && record.version < INT64_MAX &&
-         record.voters.size() <= StreamDirectory::kClustersMax;
+         record.voters.size() <= StreamDirectory::kClustersMax &&
+         record.given_up.size() <= StreamDirectory::kClustersMax;
 }
 
 }  // namespace
@@ -46,8 +47,22 @@ std::optional<SyncMessage> ReadSyncMessage(std::string_view bytes) {
 std::optional<CallMessage> ReadCallMessage(std::string_view bytes) {
   CallMessage message;
   if (bytes.size() > kClusterMessageBytesMax || !FromWire(bytes, message) ||
-      message.kind > CallMessage::Kind::kInfos ||
+      message.kind > CallMessage::Kind::kPurge ||
       (message.kind == CallMessage::Kind::kNames && message.texts.size() != 1))
+    return std::nullopt;
+  return message;
+}
+
+std::optional<UsageMessage> ReadUsageMessage(std::string_view bytes) {
+  UsageMessage message;
+  const auto is_count = [](const auto& one) {
+    return one.memory >= 0 && one.store >= 0 && one.consumers >= 0;
+  };
+  const auto is_valid = [&](const note::AccountUsage& one) {
+    return is_count(one) && one.tiers.size() <= kTiers && std::ranges::all_of(one.tiers, is_count);
+  };
+  if (bytes.size() > kClusterMessageBytesMax || !FromWire(bytes, message) ||
+      !std::ranges::all_of(message.accounts, is_valid))
     return std::nullopt;
   return message;
 }

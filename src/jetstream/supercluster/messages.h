@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "jetstream/shared/status_note.h"
 #include "jetstream/shared/stream_directory.h"
 
 namespace martlet::jetstream {
@@ -13,6 +14,7 @@ namespace martlet::jetstream {
 // No client may publish on these, and they cross no leaf link.
 inline constexpr std::string_view kSyncSubject = "$NRG.SUPERCLUSTER.SYNC";
 inline constexpr std::string_view kCallSubject = "$NRG.SUPERCLUSTER.CALL";
+inline constexpr std::string_view kUsageSubject = "$NRG.SUPERCLUSTER.USAGE";
 
 /// For StreamDirectory::Conflicts().
 struct NameQuery {
@@ -73,7 +75,7 @@ struct SyncMessage {
   }
 };
 
-/// A request that changes nothing, or its reply.
+/// A request that may be repeated, or its reply.
 struct CallMessage {
   using IsObject = void;
   enum class Kind : uint8_t {
@@ -81,6 +83,7 @@ struct CallMessage {
     kPing,   // every member replies
     kNames,  // of the streams with the filter in `texts`
     kInfos,  // of the streams in `texts`
+    kPurge,  // deletes all streams of the account
   };
   Kind kind = Kind::kReply;
   uint64_t id = 0;
@@ -98,8 +101,22 @@ struct CallMessage {
   }
 };
 
+/// From a leader to all servers of the other clusters: what these accounts have in its cluster.
+struct UsageMessage {
+  using IsObject = void;
+  std::string sender = {};
+  std::vector<note::AccountUsage> accounts = {};
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("sender", self.sender);
+    field("accounts", self.accounts);
+  }
+};
+
 /// The bytes are not trusted. Nothing: they are malformed.
 std::optional<SyncMessage> ReadSyncMessage(std::string_view bytes);
 std::optional<CallMessage> ReadCallMessage(std::string_view bytes);
+std::optional<UsageMessage> ReadUsageMessage(std::string_view bytes);
 
 }  // namespace martlet::jetstream

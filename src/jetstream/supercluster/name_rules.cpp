@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/go_text.h"
 #include "jetstream/shared/meta_state.h"
 
 namespace martlet::jetstream {
@@ -36,7 +37,9 @@ std::vector<std::string> VotersOf(const StreamDirectory& directory, const std::s
 std::vector<ClusterRecord> MembersOf(const StreamDirectory& directory) {
   std::vector<ClusterRecord> members;
   for (const auto& [name, cluster] : directory.clusters()) {
-    if (cluster.record.is_member()) members.emplace_back(cluster.record).server_tags.clear();
+    if (!cluster.record.is_member()) continue;
+    members.emplace_back(cluster.record).server_tags.clear();
+    members.back().given_up.clear();
   }
   return members;
 }
@@ -97,23 +100,38 @@ std::vector<DirectoryEntry> CurrentConflicts(const NameVotes& votes) {
 int64_t FittingServers(const ClusterRecord& cluster, const Placement& placement) {
   const auto fits = [&](const std::vector<std::string>& tags) {
     const ServerRecord server = {.tags = tags};
-    return std::ranges::all_of(placement.tags, [&](const std::string& tag) {
-      return tag.starts_with('!') ? !server.HasTag(tag.substr(1)) : server.HasTag(tag);
-    });
+    return !server.HasTag("!jetstream") &&
+           std::ranges::all_of(placement.tags, [&](const std::string& tag) {
+             return tag.starts_with('!') ? !server.HasTag(tag.substr(1)) : server.HasTag(tag);
+           });
   };
-  return std::ranges::count_if(cluster.server_tags, fits);
+  const int64_t known = std::ranges::count_if(cluster.server_tags, fits);
+  const auto all = static_cast<int64_t>(std::min<uint64_t>(cluster.servers, INT32_MAX));
+  if (known == 0) return 0;
+  if (all == 0) return cluster.server_tags.size() == 1 ? INT32_MAX : known;
+  return known + std::max<int64_t>(all - std::ssize(cluster.server_tags), 0);
+}
+
+ApiError NotUpgraded(const std::string& cluster) {
+  return {
+      10005,
+      "no suitable peers for placement, a move needs a newer release on all servers of cluster " +
+          base::GoQuote(cluster)};
 }
 
 std::string ChooseCluster(const StreamDirectory& directory, const std::string& self,
                           const ClusterLinks& links, const Placement& placement, int64_t replicas) {
   if (!placement.cluster.empty()) return placement.cluster;
-  if (placement.tags.empty()) return self;
-  // A cluster without replicated streams announces one server only, so fewer may do.
   const auto rank = [&](const std::string& name) {
     const int64_t servers = FittingServers(directory.Of(name).record, placement);
-    return std::tuple(servers > 0, name == self || IsReachable(links, name), servers >= replicas,
+    const bool is_reachable = name == self || IsReachable(links, name);
+    // Without tags another cluster must do better than refuse the stream as well.
+    const bool may_take_it =
+        placement.tags.empty() ? is_reachable && servers >= replicas : servers > 0;
+    return std::tuple(may_take_it, may_take_it && is_reachable, may_take_it && servers >= replicas,
                       name == self);
   };
+  if (!directory.Of(self).record.is_member()) return self;
   std::string best = self;
   for (const auto& [name, cluster] : directory.clusters()) {
     if (rank(name) > rank(best)) best = name;

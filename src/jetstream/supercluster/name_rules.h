@@ -38,10 +38,15 @@ bool IsQuorum(const StreamDirectory& directory, const std::string& self, const N
 /// All conflicts, except those that another voter knows to have ended.
 std::vector<DirectoryEntry> CurrentConflicts(const NameVotes& votes);
 
-/// How many of its servers have the tags. A cluster without a meta group announces only one.
+/// How many of its servers have the tags and take streams. A cluster without a meta group announces
+/// the tags of only one, and the others are taken to be like that.
 int64_t FittingServers(const ClusterRecord& cluster, const Placement& placement);
 
-/// The cluster for a new stream: the named one, or else one with the tags, the own one first.
+/// For a move to or from a cluster that is not ClusterRecord::is_upgraded.
+ApiError NotUpgraded(const std::string& cluster);
+
+/// The cluster for a new stream: the named one, or else one with enough fitting servers, the own
+/// one first.
 std::string ChooseCluster(const StreamDirectory& directory, const std::string& self,
                           const ClusterLinks& links, const Placement& placement, int64_t replicas);
 

@@ -10,17 +10,6 @@
 #include "subject/subject.h"
 
 namespace martlet::jetstream {
-namespace {
-
-bool HasAnyOf(const DirectoryEntry& entry, const std::vector<std::string>& subjects) {
-  subject::FilterTree<bool> own;
-  for (const std::string& subject : entry.subjects) own.Add(subject, true);
-  return std::ranges::any_of(subjects, [&](const std::string& one) {
-    return !own.ForEachOverlapping(one, [](bool) { return false; });
-  });
-}
-
-}  // namespace
 
 bool PendingRequests::has_clients() const {
   return std::ranges::any_of(
@@ -121,8 +110,10 @@ bool PendingRequests::Ask(Active& one) {
   using Kind = NameRequest::Kind;
   const Placement placement = one.placement.value_or(Placement());
   if (!placement.tags.empty() && AwaitsNewCluster()) return false;
+  const bool is_placed = one.kind == Kind::kCreate || one.kind == Kind::kRestore ||
+                         !placement.cluster.empty() || !placement.tags.empty();
   const std::string& cluster = one.cluster =
-      ChooseCluster(directory_, self_, links_, placement, one.replicas);
+      is_placed ? ChooseCluster(directory_, self_, links_, placement, one.replicas) : self_;
   if (cluster != self_) {
     if (std::ranges::count(directory_.Of(self_).record.voters, cluster) == 0)
       return Fail(one, {10005, "no suitable peers for placement, cluster " +
@@ -135,7 +126,10 @@ bool PendingRequests::Ask(Active& one) {
           one,
           {10005, "no suitable peers for placement, several clusters have a stream of this name"});
     const ClusterRecord& target = directory_.Of(cluster).record;
-    if (target.server_tags.size() > 1 && FittingServers(target, placement) < one.replicas)
+    if (target.complete_version == 0) return false;
+    if (!target.is_upgraded) return Fail(one, NotUpgraded(cluster));
+    if (!directory_.Of(self_).record.is_upgraded) return Fail(one, NotUpgraded(self_));
+    if (FittingServers(target, placement) < one.replicas)
       return Fail(one,
                   {10005, "no suitable peers for placement in cluster " + base::GoQuote(cluster)});
     if (own == nullptr || !own->is_confirmed) return false;

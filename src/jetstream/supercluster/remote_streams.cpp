@@ -67,7 +67,7 @@ bool RemoteStreams::AddNames(const std::string& filter, std::vector<std::string>
                                        : all->store().directory().Names(cluster, account, filter)) {
       const auto own = request_.account.listing().Find(name).config;
       if (!std::ranges::binary_search(names, name) ||
-          (own != nullptr && own->Is(MoveStage::kIncoming)))
+          (own != nullptr && (own->Is(MoveStage::kIncoming) || own->replacement)))
         owners_.try_emplace(name, has_replied ? cluster : "");
     }
   }

@@ -5,6 +5,8 @@
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "jetstream/headers.h"
+#include "jetstream/replication/cluster.h"
+#include "jetstream/replication/requests/request_duty.h"
 #include "jetstream/replication/requests/request_router.h"
 #include "jetstream/strands.h"
 #include "jetstream/supercluster/supercluster.h"
@@ -87,6 +89,32 @@ void Submit(const ApiRequest& request, NameRequest pending) {
                [pending = std::move(pending)](Supercluster& all) { all.Submit(pending); });
 }
 
+// For a stream that is set aside here. Its cluster's name as the domain still reaches its messages.
+bool SeekReplacement(const ApiRequest& request, std::string_view type) {
+  if (!SpansClusters(request) && (type == "stream_info" || type == "stream_delete" ||
+                                  type == "stream_msg_get" || type == "stream_snapshot"))
+    return false;
+  EngineContext& engine = request.context.engine;
+  const note::Request copy = CopyOf(request.account, request.message);
+  const std::string owner =
+      SpansClusters(request)
+          ? engine.directory.names().OwnerOf({copy.account, std::string(request.names[0])})
+          : "";
+  if (!owner.empty()) {
+    if (!ForwardToCluster(engine, copy, owner))
+      FailRequest(engine, copy, ClusterUnreachable(owner));
+  } else if (type == "stream_create" || type == "stream_restore") {
+    FailRequest(
+        engine, copy,
+        {NameInUse().number,
+         "stream name already in use by a stream that is set aside: delete it with the domain " +
+             base::GoQuote(subject::DomainOfCluster(engine.settings.gateway_name))});
+  } else {
+    FailRequest(engine, copy, StreamNotFound());
+  }
+  return true;
+}
+
 }  // namespace
 
 ApiError Unavailable(const std::string& why) {
@@ -102,8 +130,8 @@ ApiError ClusterUnreachable(const std::string& cluster) {
 bool SpansClusters(const ApiRequest& request) {
   const Settings& settings = request.context.settings;
   return settings.shares_streams() && request.message.account == request.account.id() &&
-         !subject::IsStreamRequestIn(subject::DomainOfCluster(settings.gateway_name),
-                                     request.message.subject);
+         !subject::IsRequestForOneCluster(settings.gateway_name, settings.options.domain,
+                                          request.message.subject);
 }
 
 void AnnounceStream(const Account& account, const std::string& name) {
@@ -114,7 +142,9 @@ void AnnounceStream(const Account& account, const std::string& name) {
 
 bool SeekInOtherClusters(const ApiRequest& request, const ApiError& refusal) {
   const Context& turn = request.context;
-  if (!turn.settings.shares_streams() || (turn.stream != nullptr && !turn.stream->config().move) ||
+  if (!turn.settings.shares_streams() ||
+      (turn.stream != nullptr && !turn.stream->config().move &&
+       !turn.stream->config().replacement) ||
       request.names.empty() || turn.name == kFailureStrand ||
       (refusal && refusal.number != StreamNotFound().number))
     return false;
@@ -127,6 +157,8 @@ bool SeekInOtherClusters(const ApiRequest& request, const ApiError& refusal) {
     if (!SpansClusters(request) || type == "stream_create" || type == "stream_restore" ||
         !IsAssetName(name) || request.registry().CheckOnline(account, name))
       return false;
+  } else if (own->replacement) {
+    return SeekReplacement(request, type);
   } else if (own->Is(MoveStage::kArrived)) {
     // The cluster that it has left would bring it back.
     if (type != "stream_delete") return false;
@@ -153,6 +185,19 @@ bool ForwardEarlyRead(const Account& account, const Incoming& message) {
   return engine.host.SendToCluster(owner, AsOutgoing(account.id(), request));
 }
 
+bool ForwardWithoutLeader(const Account& account, const Incoming& message) {
+  EngineContext& engine = account.engine();
+  const RequestTarget target = TargetOf(message);
+  if (!MayForwardWithoutLeader(*engine.cluster, account, target) ||
+      subject::IsRequestForOneCluster(engine.settings.gateway_name, engine.settings.options.domain,
+                                      message.subject))
+    return false;
+  if (std::ranges::min(engine.cluster->servers().Online()) != engine.cluster->self()) return true;
+  return ForwardToCluster(
+      engine, CopyOf(account, message),
+      engine.directory.names().OwnerOf({account.name(), std::string(target.name)}));
+}
+
 std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, StreamConfig& config,
                                              ApiAnswer& answer) {
   using Kind = NameRequest::Kind;
@@ -162,7 +207,10 @@ std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, StreamCo
                     : type == "stream_update" ? Kind::kUpdate
                                               : Kind::kRestore;
   const auto before = request.account.listing().FindTaken(config.name);
-  if (before != nullptr) config.move = before->move;
+  if (before != nullptr) config.KeepPlace(*before);
+  // An application that declares its stream knows nothing of an operator's move.
+  if (before != nullptr && before->is_leaving() && !config.placement)
+    config.placement = before->placement;
   if ((before != nullptr) != (kind == Kind::kUpdate)) return nullptr;
   StreamConfig whole = config;
   ApiError error = request.account.Complete(false, whole);

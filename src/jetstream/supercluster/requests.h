@@ -20,9 +20,13 @@ bool SeekInOtherClusters(const ApiRequest& request, const ApiError& refusal);
 bool ForwardEarlyRead(const Account& account, const Incoming& message);
 
 /// Before a creation, a restore or an update. If the answer is then neither deferred nor failed,
-/// the request may go on while the result lives. It sets `config.move`.
+/// the request may go on while the result lives. It calls StreamConfig::KeepPlace().
 std::shared_ptr<const NameClaim> ClaimStream(const ApiRequest& request, StreamConfig& config,
                                              ApiAnswer& answer);
+
+/// In a cluster without a meta leader, for a stream that is not here. True: the request must get no
+/// other answer, because it is harmless to repeat, and one member passes it on to its owner.
+bool ForwardWithoutLeader(const Account& account, const Incoming& message);
 
 /// Whether the request is about the streams of all clusters.
 bool SpansClusters(const ApiRequest& request);

@@ -46,6 +46,7 @@ void Supercluster::OnTick() {
   engine_.timers.Arm(tick_timer_, kTickMs);
   calls_.Tick();
   leaderless_.Tick();
+  usage_.Tick();
   if (engine_.cluster == nullptr || !is_idle()) WantWork();
 }
 
@@ -93,7 +94,9 @@ void Supercluster::OnSync(const Incoming& message) {
 void Supercluster::Review(const StreamKey& key) {
   const std::vector<std::string> owners = store_.directory().Owners(key);
   const bool is_remote = owners.size() == 1 && owners.front() != engine_.settings.gateway_name;
-  engine_.directory.names().SetOwner(key, is_remote ? owners.front() : "");
+  engine_.directory.names().SetOwner(
+      key, is_remote ? store_.directory().Find(owners.front(), key) : nullptr);
+  usage_.Review(key.account);
   marks_.Review(store_.directory(), key);
   if (!leader_) return;
   leader_->OnChanged(key);
@@ -180,6 +183,7 @@ void Supercluster::Work() {
   const DirectoryChange change = leader_->Prepare(std::exchange(messages_, {}));
   if ((!change.empty() || leader_->owes_answers()) && !Commit(change)) return;
   leader_->Finish();
+  leader_->replacements().Advance();
   if (leader_->moves().Advance()) WantWork();
   if (leader_->has_changes()) WantWork();
 }
@@ -196,7 +200,14 @@ ApiError Supercluster::Forget(const std::string& cluster) {
   if (!directory.clusters().contains(cluster) &&
       std::ranges::none_of(MembersOf(directory), counts_it))
     return {10003, label + " is not known"};
-  DirectoryChange change = {.clusters = {{.name = cluster, .is_forgotten = true}}};
+  // The record and the end of the entries are one commit, so no name is free without it.
+  ClusterRecord own = directory.Of(self).record;
+  if (!own.is_member()) return NoCluster();
+  if (std::ranges::count(own.given_up, cluster, &GivenUp::cluster) == 0 &&
+      own.given_up.size() < StreamDirectory::kClustersMax)
+    own.given_up.push_back(GiveUp(directory, self, cluster));
+  own.complete_version = ++own.version;
+  DirectoryChange change = {.clusters = {{.name = cluster, .is_forgotten = true}, std::move(own)}};
   for (const auto& [key, entry] : directory.Of(cluster).entries)
     change.entries.push_back({cluster, key});
   if (!Commit(change)) return NoCluster();
@@ -239,6 +250,7 @@ void Supercluster::Diagnose(std::vector<metrics::Diagnosis>& out) {
                           ", which gives up its streams and frees their names."});
   }
   if (leader_) leader_->moves().Diagnose(out);
+  if (leader_) leader_->replacements().Diagnose(out);
   size_t twins = 0;
   for (const auto& [key, marks] : marks_.all()) {
     const std::vector<std::string> owners = directory.Owners(key);

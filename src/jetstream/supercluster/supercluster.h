@@ -10,6 +10,7 @@
 #include "jetstream/supercluster/cluster_calls.h"
 #include "jetstream/supercluster/directory_leader.h"
 #include "jetstream/supercluster/marks.h"
+#include "jetstream/supercluster/shared_usage.h"
 #include "metrics/diagnosis.h"
 
 namespace martlet::jetstream {
@@ -67,6 +68,7 @@ class Supercluster {
   LocalMarks marks_{inbox_};
   LeaderlessMark leaderless_{inbox_};
   ClusterCalls calls_{inbox_, store_};
+  SharedUsage usage_{inbox_, store_};
   Inlet syncs_;
   Inlet forgets_;
   Inlet move_reports_;

@@ -12,6 +12,7 @@
 #include "session/client/client_session.h"
 #include "session/departures.h"
 #include "session/lower_limit.h"
+#include "subject/move_mark.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -67,7 +68,8 @@ bool ClientSubscriber::Subscribe(const proto::Op& op, std::string_view rest) {
 bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
   const Options& options = client_.context().settings->options;
   const auth::Permissions* allowed = client_.permissions();
-  if (op.queue == "_sys_" || (allowed != nullptr && !allowed->MaySubscribe(op.subject, op.queue))) {
+  if (op.queue == "_sys_" || op.queue.starts_with(subject::kMoveGroup) ||
+      (allowed != nullptr && !allowed->MaySubscribe(op.subject, op.queue))) {
     const std::string subject = GoQuote(op.subject);
     const std::string queue = op.queue.empty() ? "" : GoQuote(op.queue);
     client_.SendError("Permissions Violation for Subscription to " + subject +

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "subject/move_mark.h"
+
 namespace martlet::session {
 namespace {
 
@@ -55,7 +57,16 @@ void ClusterInterest::Continue(Listener& listener, size_t count) {
   if (listener.knows_all_) return;
   auto next = entries_.upper_bound(listener.told_);
   for (; next != entries_.end() && count > 0; ++next) {
-    listener.Tell(WantedOf(next->first), true);
+    // The mark of a move goes before the subscription, or messages in between would get no tag.
+    const std::string marks = next->first + std::string(subject::kMoveGroup);
+    auto last = next;
+    for (auto mark = next->first.ends_with(' ') ? entries_.lower_bound(marks) : entries_.end();
+         mark != entries_.end() && mark->first.starts_with(marks); last = mark++)
+      listener.Tell(WantedOf(mark->first), true);
+    for (; next != last; ++next) {
+      if (!next->first.starts_with(marks)) listener.Tell(WantedOf(next->first), true);
+    }
+    if (!next->first.starts_with(marks)) listener.Tell(WantedOf(next->first), true);
     if (--count == 0) listener.told_ = next->first;
   }
   listener.knows_all_ = next == entries_.end();

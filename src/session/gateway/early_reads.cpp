@@ -8,7 +8,6 @@
 #include "session/leaf/leaf_link.h"
 #include "session/routed_message.h"
 #include "session/shard_context.h"
-#include "subject/ack_mark.h"
 #include "subject/domain.h"
 #include "subject/stream_reads.h"
 
@@ -19,7 +18,7 @@ bool EarlyReads::IsForOtherCluster(std::string_view subject) {
   if (alias) subject = alias->subject;
   if (!subject::IsPullOrDirectGet(subject)) return false;
   return std::ranges::any_of(directory_.Read(links_), [&](const LinkDirectory::Entry& link) {
-    return alias ? link.gateway->ack_mark == subject::AckMarkOfDomain(alias->domain)
+    return alias ? link.gateway->domain == alias->domain
                  : link.gateway->shares_plain.load(std::memory_order_relaxed) ||
                        link.gateway->shares_streams.load(std::memory_order_relaxed);
   });

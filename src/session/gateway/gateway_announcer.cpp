@@ -10,6 +10,7 @@
 #include "session/gateway/gateway_context.h"
 #include "session/gateway/gateway_session.h"
 #include "subject/cluster_scope.h"
+#include "subject/move_mark.h"
 
 namespace martlet::session {
 
@@ -66,6 +67,8 @@ void GatewayAnnouncer::Write(const ClusterInterest::Wanted& wanted, bool on) {
     link_.Log(base::LogLevel::kTrace, TraceOut(std::string_view(line).substr(0, line.size() - 2)));
   ++context.operation_steps;
   link_.SendLine(line);
+  if (subject::HasMoveRank(wanted.queue, subject::MoveRank::kSource))
+    link_.OnMoveMark(wanted.account, wanted.subject, subject::TagInMoveGroup(wanted.queue), on);
 }
 
 bool GatewayAnnouncer::has_room() const {

@@ -9,6 +9,7 @@
 #include "session/shard_context.h"
 #include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
+#include "subject/move_mark.h"
 
 namespace martlet::session {
 
@@ -55,6 +56,8 @@ void GatewayBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
 void GatewayBoard::OnPeerInterest(const PeerInterest& interest) {
   const leaf::Holder holder = interest.share.holder;
   if (holder == leaf::Holder::kUplink || holder == leaf::Holder::kGateway) return;
+  // Other clusters would take it for the mark of a stream here.
+  if (holder != leaf::Holder::kRoute && interest.queue.starts_with(subject::kMoveGroup)) return;
   Set(interest.share.id, {interest.account, interest.subject, interest.queue},
       interest.weight != 0);
 }

@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "delivery/link_directory.h"
 #include "delivery/young_interest.h"
+#include "session/gateway/ack_marks.h"
 #include "session/gateway/early_reads.h"
 #include "session/gateway/gateway_board.h"
 #include "session/gateway/reply_router.h"
@@ -48,6 +49,7 @@ class ReferenceDomains {
 struct SharedGateways {
   delivery::YoungInterest young;
   LinkDirectory directory;
+  AckMarks ack_marks;
   ReferenceDomains reference_domains;
   /// By a hash of a cluster's name: until when its new links are distrusted; see GatewayPace.
   std::array<std::atomic<uint64_t>, 64> slow_until_ns = {};
@@ -63,7 +65,7 @@ struct GatewayContext {
   GatewayContext(ShardContext& context, SharedGateways& of_all)
       : shared(of_all),
         board(context, of_all.listeners),
-        replies(context, of_all.directory),
+        replies(context, of_all.directory, of_all.ack_marks),
         early_reads(context, of_all.directory) {}
 
   SharedGateways& shared;

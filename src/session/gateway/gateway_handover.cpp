@@ -38,6 +38,7 @@ void GatewaySession::Export(handover::Writer& out) {
   out.Flag(shares_streams_);
   out.Flag(keeps_domain_);
   out.Flag(role_.streams.keeps_short_acks);
+  incoming_moves_.Export(out);
 }
 
 GatewaySession::Identity GatewaySession::ImportIdentity(handover::Reader& in) {
@@ -79,6 +80,7 @@ void GatewaySession::Import(handover::Reader& in) {
   role_.streams.shares_streams = fields.Flag();
   role_.streams.keeps_domain = fields.Flag();
   role_.streams.keeps_short_acks = fields.Flag();
+  if (fields.more()) incoming_moves_.Import(fields, context().accounts);
   SetStreamTerms(role_.streams);
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);

@@ -16,11 +16,11 @@ GatewayInterest::GatewayInterest(GatewaySession& link)
     : link_(link),
       peer_(std::make_shared<delivery::GatewayPeer>()),
       domain_(subject::DomainOfCluster(link.role().cluster)) {
-  peer_->ack_mark = subject::AckMarkOfDomain(domain_);
   peer_->takes_passed_on = link.role().takes_passed_on;
   ShardContext& context = link.context();
   peer_->name = link.role().cluster;
-  peer_->has_own_mark = peer_->ack_mark == subject::AckMarkOfCluster(context.options->gateway.name);
+  peer_->domain = domain_;
+  peer_->ack_mark = &context.gateway->shared.ack_marks.Add(domain_);
   const subject::RouteKey key = context.NextRouteKey();
   wanted_ = Open(key, false);
   qualified_ = Open(key, true);

@@ -99,16 +99,19 @@ inline void GatewaySession::Count(const Message& message) {
 }
 
 // Removes the marks from `queues`.
-inline Source GatewaySession::SourceOf(Message& message, std::string_view& queues) const {
+inline Source GatewaySession::SourceOf(Message& message, std::string_view& queues) {
   Source source = {.client = nullptr, .id = id(), .shard = core_.shard, .origin = Origin::kGateway};
-  if (queues.empty()) return source;
-  message.is_private = TakeMark(kPrivateMark, queues);
-  // It may be on its way back from a leaf node here, of which isolated ones must not hear.
-  if (delivery::PeerFanout::IsPassedOn(queues)) message.set_leaf_origin(kNoLeafOrigin);
-  if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
-    SetTrail(message, trail, core_.received_trail);
-  if (TakeMark(kForClientsOnly, queues))
-    source.origin = source.origin.With(Origin::kIsForClientsOnly);
+  if (!queues.empty()) {
+    message.is_private = TakeMark(kPrivateMark, queues);
+    // It may be on its way back from a leaf node here, of which isolated ones must not hear.
+    if (delivery::PeerFanout::IsPassedOn(queues)) message.set_leaf_origin(kNoLeafOrigin);
+    if (const std::string_view trail = delivery::TakeTrailMark(queues); !trail.empty())
+      SetTrail(message, trail, core_.received_trail);
+    if (TakeMark(kForClientsOnly, queues))
+      source.origin = source.origin.With(Origin::kIsForClientsOnly);
+  }
+  if (!incoming_moves_.empty()) [[unlikely]]
+    incoming_moves_.Tag(message);
   return source;
 }
 
@@ -238,14 +241,15 @@ std::string_view GatewaySession::QualifiedReply(std::string_view reply) {
   Message split = {.reply = plain};
   SplitStreamReply(plain, split);
   const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(split.reply);
-  if (!ack || !ack->cluster.empty() ||
-      subject::AckMarkOf(split.reply) == subject::AckMarkOfDomain(peer_domain_))
-    return reply;
+  if (!ack || !ack->cluster.empty()) return reply;
   const LinkDirectory::Entry* const back = context().gateway->replies.FindCluster(cluster_hash_);
+  const subject::AckMark mark = subject::AckMarkOf(split.reply);
+  if (mark == context().gateway->replies.AckMarkOfDomain(peer_domain_)) return reply;
   const bool is_shared = back == nullptr
                              ? own_domain_.empty()
                              : back->gateway->shares_plain.load(std::memory_order_relaxed);
-  if (is_shared) return reply;
+  // The peer may not know yet that another cluster has the same mark.
+  if (is_shared && !subject::IsMarkOfDomain(mark, peer_domain_)) return reply;
   qualified_reply_ = reply.substr(0, reply.size() - plain.size());
   ack->AppendFor(peer_domain_, qualified_reply_);
   return qualified_reply_.append(plain.substr(split.reply.size()));

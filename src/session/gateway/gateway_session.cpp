@@ -52,10 +52,11 @@ void GatewaySession::Enter(gateway::Register role) {
   peer_domain_ = subject::DomainOfCluster(role_.cluster);
   cluster_hash_ = ReplyRouter::HashOf(role_.cluster);
   context().gateway->links.push_back(this);
+  context().gateway->shared.ack_marks.Add(peer_domain_);
   if (is_outbound()) {
     context().stats.outbound_gateways.Add();
     interest_ = std::make_unique<GatewayInterest>(*this);
-
+    peer_ = &interest_->peer();
     PublishRoundTrip();
     const auto& slow_until = context().gateway->shared.SlowUntil(role_.cluster);
     if (context().now_ns < slow_until.load(std::memory_order_relaxed)) pace_.Distrust();
@@ -74,7 +75,7 @@ void GatewaySession::SetStreamTerms(gateway::StreamTerms terms) {
   shares_streams_ = terms.shares_streams;
   keeps_domain_ = terms.keeps_domain;
   if (interest_ != nullptr) {
-    keeps_short_acks_ = terms.keeps_short_acks && !interest_->peer().has_own_mark;
+    keeps_short_acks_ = terms.keeps_short_acks;
     interest_->peer().shares_plain.store(terms.shares_plain, std::memory_order_relaxed);
     interest_->peer().shares_streams.store(terms.shares_streams, std::memory_order_relaxed);
   }
@@ -100,6 +101,7 @@ void GatewaySession::Detach() {
         .store(context().now_ns + kDistrustNs, std::memory_order_relaxed);
   }
   const bool wanted_system_api = interest_ != nullptr && interest_->wants_system_api();
+  peer_ = nullptr;
   interest_.reset();
   announcer_.reset();
   if (wanted_system_api) host_.Report(gateway::SystemApiWanted{id(), false});
@@ -337,8 +339,17 @@ void GatewaySession::AskPong(uint64_t barrier) {
   SendLine("PING\r\n");
 }
 
+void GatewaySession::OnMoveMark(subject::AccountId account, std::string_view filter,
+                                std::string_view tag, bool on) {
+  if (on) return incoming_moves_.Begin(account, filter, tag);
+  awaited_pongs_.OnPingSent();
+  SendLine("PING\r\n");
+  incoming_moves_.End(account, filter, tag, awaited_pongs_.sent());
+}
+
 void GatewaySession::OnPong() {
   awaited_pongs_.OnPong([this](uint64_t barrier) { context().barriers->OnPong(barrier, true); });
+  incoming_moves_.OnPong(awaited_pongs_.answered());
   if (heartbeat_.OnPong(context().now_ns)) PublishRoundTrip();
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/events.h"
 #include "proto/route_parser.h"
 #include "proto/tls_facts.h"
+#include "session/gateway/incoming_moves.h"
 #include "session/gateway/unmatched_messages.h"
 #include "session/heartbeat.h"
 #include "session/intake.h"
@@ -70,6 +71,9 @@ class GatewaySession final : public delivery::GatewayRecipient {
   void SendLine(std::string_view line);
   /// Sends a PING, and notifies the barriers of its PONG or of the link's end.
   void AskPong(uint64_t barrier);
+  /// Its announcer has written that a stream begins or ends to move here.
+  void OnMoveMark(subject::AccountId account, std::string_view filter, std::string_view tag,
+                  bool on);
 
   ShardContext& context() const { return static_cast<ShardContext&>(core_); }
   uint64_t id() const { return identity_.id; }
@@ -122,7 +126,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   // gateway_messages.cpp
   void OnMessage(const proto::RouteOp& op);
   void Count(const Message& message);
-  Source SourceOf(Message& message, std::string_view& queues) const;
+  Source SourceOf(Message& message, std::string_view& queues);
   bool Publish(const Message& run, std::optional<std::string_view> queues, const Source& source,
                subject::MatchCache::Memo& memo);
   [[gnu::noinline]] void PublishInspected(proto::RouteOp op, subject::AccountId account,
@@ -145,6 +149,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   Intake<proto::RouteParser> input_;
   std::string plain_subject_, qualified_reply_;  // of the message that is being published
   UnmatchedMessages unmatched_;
+  IncomingMoves incoming_moves_;
 
   bool connect_came_ = false;
   bool is_registered_ = false;

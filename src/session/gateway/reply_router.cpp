@@ -34,12 +34,28 @@ subject::AccountId TakeAccount(std::string_view& key) {
 
 }  // namespace
 
-ReplyRouter::ReplyRouter(ShardContext& context, const LinkDirectory& directory)
+ReplyRouter::ReplyRouter(ShardContext& context, const LinkDirectory& directory, AckMarks& marks)
     : context_(context),
       directory_(directory),
       own_prefix_("_GR_." + HashOf(context.options->gateway.name) + "." +
                   HashOf(context.settings->info.server_id) + "."),
-      own_mark_(subject::AckMarkOfCluster(context.options->gateway.name)) {}
+      own_domain_(subject::DomainOfCluster(context.options->gateway.name)),
+      own_mark_(marks.Add(own_domain_)) {
+  for (const RemoteGatewayOptions& listed : context.options->gateway.remotes)
+    marks.Add(subject::DomainOfCluster(listed.name));
+}
+
+subject::AckMark ReplyRouter::AckMarkOfDomain(std::string_view domain) {
+  for (const LinkDirectory::Entry& link : links()) {
+    if (link.gateway->domain == domain)
+      return link.gateway->ack_mark->load(std::memory_order_relaxed);
+  }
+  if (domain == own_domain_) return own_ack_mark();
+  // No ack can go there now, but it must go nowhere else.
+  std::vector<std::string_view> known = {own_domain_};
+  for (const LinkDirectory::Entry& link : links()) known.emplace_back(link.gateway->domain);
+  return subject::AckMarkAmong(domain, known);
+}
 
 std::string ReplyRouter::HashOf(std::string_view name) {
   return auth::ShortHash(name).substr(0, kReplyHashBytes);
@@ -86,12 +102,8 @@ bool ReplyRouter::ShortenAck(subject::AccountId account, std::string_view prefix
                              std::string_view reply) {
   const std::optional<subject::AckSubject> ack = subject::AckSubject::Parse(reply);
   if (!ack || ack->cluster.empty()) return false;
-  const subject::AckMark mark = subject::AckMarkOfDomain(ack->cluster);
-  const auto has_it = [mark](const LinkDirectory::Entry& link) {
-    return link.gateway != nullptr && link.gateway->ack_mark == mark;
-  };
-  if (std::ranges::count_if(directory_.Read(links_), has_it) + (mark == own_mark_ ? 1 : 0) > 1)
-    return false;
+  const subject::AckMark mark = AckMarkOfDomain(ack->cluster);
+  if (mark == 0) return false;
   subject::AppendMarkedAck(*ack, mark, short_ack_.assign(prefix));
   // A namesake on a nats-server or a leaf node would not heed the mark.
   const subject::MatchResult& match =

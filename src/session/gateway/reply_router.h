@@ -9,6 +9,7 @@
 #include "base/timer_wheel.h"
 #include "delivery/link_directory.h"
 #include "leaf/gateway_replies.h"
+#include "session/gateway/ack_marks.h"
 #include "session/interest/remote_interest.h"
 
 namespace martlet::session {
@@ -24,13 +25,17 @@ namespace martlet::session {
 /// Source: reference trackGWReply, handleGatewayReply.
 class ReplyRouter {
  public:
-  ReplyRouter(ShardContext& context, const LinkDirectory& directory);
+  ReplyRouter(ShardContext& context, const LinkDirectory& directory, AckMarks& marks);
 
   /// Of a cluster's name or a server's id, as in a prefix.
   static std::string HashOf(std::string_view name);
   const std::string& own_prefix() const { return own_prefix_; }
   /// Null: there is no outbound link to the cluster with that hash. Valid until the next call.
   const LinkDirectory::Entry* FindCluster(std::string_view hash);
+
+  subject::AckMark own_ack_mark() const { return own_mark_.load(std::memory_order_relaxed); }
+  /// Of this cluster or any other.
+  subject::AckMark AckMarkOfDomain(std::string_view domain);
 
   /// Whether a message with this reply on the wire needs a Request.
   static bool IsSpecial(std::string_view reply);
@@ -76,7 +81,8 @@ class ReplyRouter {
   LinkDirectory::Copy links_;
   LinkDirectory::Copy routes_;
   const std::string own_prefix_;
-  const uint32_t own_mark_;       // see subject/ack_mark.h
+  const std::string own_domain_;
+  const AckMarks::Mark& own_mark_;
   leaf::GatewayReplies replies_;  // each with its account's bytes at the end
   std::map<std::string, std::unique_ptr<RemoteInterest>, std::less<>> awaited_;  // by prefix
   std::vector<std::pair<subject::AccountId, std::string>> imported_;

@@ -17,6 +17,10 @@ class AwaitedPongs {
   /// A PING sent for the requester identified by `asker`.
   void OnPingSent(uint64_t asker) { awaited_.push_back({++sent_, asker}); }
 
+  /// The numbers of the last PING, and of the last one that was answered.
+  uint64_t sent() const { return sent_; }
+  uint64_t answered() const { return got_; }
+
   /// Calls `answer(asker)` for each request that this PONG answers.
   template <class Answer>
   void OnPong(Answer&& answer) {

@@ -62,6 +62,27 @@ std::string EncodingPrefix(const Message& request) {
   return std::string(kEncoded) + accepted + ".";
 }
 
+// Whether the caller is in another cluster, which takes requests for its own meta group. A shorter
+// filter for the reply is taken for that of an observer.
+bool HasOtherMetaGroup(ShardContext& context, const Message& request) {
+  subject::MatchResult match;  // the result of the cache is in use
+  context.index.Match(request.account, request.reply, match);
+  const subject::Filter* inbox = nullptr;
+  const auto consider = [&](const subject::Filter* one) {
+    if (inbox == nullptr || one->text().size() > inbox->text().size()) inbox = one;
+  };
+  std::ranges::for_each(match.plain, consider);
+  std::ranges::for_each(match.remote, consider);
+  std::ranges::for_each(match.leaves, consider);
+  if (inbox == nullptr || inbox->leaf() == nullptr || !delivery::IsOfGateway(*inbox)) return false;
+  const delivery::GatewayPeer* const cluster = delivery::PeerOf(*inbox).gateway.get();
+  match.Clear();
+  context.index.Match(request.account, "$JS.API.SERVER.REMOVE", match);
+  return std::ranges::any_of(match.leaves, [&](const subject::Filter* one) {
+    return delivery::PeerOf(*one).gateway.get() == cluster && one->text().starts_with("$JS.API.");
+  });
+}
+
 }  // namespace
 
 bool AskAboutAccount(AccountId account, const Message& request, ClientSession& client) {
@@ -151,6 +172,8 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     // search.
     request->is_from_system_user =
         headers.empty() && !HasCrossedLink(message, source) && !IsFromGateway(source.origin);
+    request->has_other_meta_group = message.subject == "$SYS.REQ.SERVER.PING.JSZ" &&
+                                    !message.reply.empty() && HasOtherMetaGroup(context_, message);
     request->accepted_encoding =
         proto::FindHeader(headers, "Accept-Encoding").substr(0, kBytesOfRequest / 4);
     request->bytes = kBytesOfRequest + message.subject.size() + message.reply.size() + body.size();

@@ -24,11 +24,12 @@ struct SystemRequest {
   std::string body;
   std::string accepted_encoding;
   std::string answer_headers;
-  std::string answer;                // empty: none
-  size_t bytes = 0;                  // that it counts for; 0: the server has made it itself
-  bool tells_of_newcomer = false;    // it is no request: see TellOfNewcomer()
-  bool is_from_system_user = false;  // for certain: neither through an import nor over a link
-  bool only_encodes = false;         // `body` is an answer for a user, and `reply` its address
+  std::string answer;                 // empty: none
+  size_t bytes = 0;                   // that it counts for; 0: the server has made it itself
+  bool tells_of_newcomer = false;     // it is no request: see TellOfNewcomer()
+  bool is_from_system_user = false;   // for certain: neither through an import nor over a link
+  bool has_other_meta_group = false;  // it asks all servers, from a cluster with its own JetStream
+  bool only_encodes = false;          // `body` is an answer for a user, and `reply` its address
 
   bool is_of_account() const { return only_encodes || subject.starts_with("$SYS.REQ.ACCOUNT."); }
 };

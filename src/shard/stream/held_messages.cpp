@@ -20,6 +20,7 @@ void HeldMessages::Add(uint64_t subscription, const jetstream::Incoming& message
   added_.Flag(sender.is_follower);
   added_.Flag(sender.is_remote);
   added_.Flag(sender.asks_each_member);
+  added_.Text(sender.trail);
 }
 
 std::string HeldMessages::Drain(const delivery::Accounts& accounts, Visit visit) {
@@ -39,7 +40,8 @@ std::string HeldMessages::Drain(const delivery::Accounts& accounts, Visit visit)
         const jetstream::Sender sender = {.fence = one.Number(),
                                           .is_follower = one.Flag(),
                                           .is_remote = one.Flag(),
-                                          .asks_each_member = one.Flag()};
+                                          .asks_each_member = one.Flag(),
+                                          .trail = one.Text()};
         if (message.subject.empty()) one.Fail("a held message has no subject");
         if (one.ok()) visit(subscription, message, sender);
       });

@@ -175,6 +175,59 @@ uint64_t StreamInterest::LinkTo(subject::AccountId account, std::string_view sub
   return 0;
 }
 
+void StreamInterest::OnFullLink(std::string_view name) {
+  constexpr size_t kLinksMax = 65536;
+  constexpr size_t kNameBytesMax = 32;
+  const uint64_t now = context_.timers.now();
+  if (full_on_members_.size() >= kLinksMax)
+    std::erase_if(full_on_members_, [now](const auto& link) { return link.second <= now; });
+  if (name.size() > kNameBytesMax || full_on_members_.size() >= kLinksMax) return;
+  members_full_until_ = now + 2 * delivery::LinkQueues::kNoticeMs;
+  full_on_members_[std::string(name)] = members_full_until_;
+  has_full_links_of_members_ = true;
+}
+
+bool StreamInterest::IsFull(const subject::Filter& filter) {
+  if (context_.outbox.interconnect().full_links().Has(delivery::TargetOf(filter), full_here_))
+    return true;
+  if (full_on_members_.empty() || filter.leaf() == nullptr ||
+      delivery::PeerOf(filter).holder != leaf::Holder::kRoutedLink)
+    return false;
+  const auto found = full_on_members_.find(delivery::NameOfLeafLink(
+      context_.accounts[filter.account()].name, delivery::PeerOf(filter).origin));
+  return found != full_on_members_.end() && context_.timers.now() < found->second;
+}
+
+// Only the longest filters count. A shorter one is taken for that of an observer, whose slow link
+// must not stop the deliveries to all others.
+jetstream::LinkLoad StreamInterest::LoadOf(subject::AccountId account, std::string_view subject) {
+  using jetstream::LinkLoad;
+  if (has_full_links_of_members_ && context_.timers.now() >= members_full_until_) {
+    has_full_links_of_members_ = false;
+    full_on_members_.clear();
+  }
+  std::pair<size_t, LinkLoad> result = {0, LinkLoad::kNoLink};
+  const auto consider = [&](const auto& filters) {
+    for (const subject::Filter* const filter : filters) {
+      if (filter->leaf() != nullptr && !MaySendTo(*filter, subject)) continue;
+      const LinkLoad load = !filter->remote() ? LinkLoad::kNoLink
+                            : IsFull(*filter) ? LinkLoad::kFull
+                                              : LinkLoad::kFree;
+      result = std::max(result, {filter->text().size(), load});
+    }
+  };
+  const subject::MatchResult& match = context_.cache.Match(account, subject);
+  consider(match.plain);
+  consider(match.remote);
+  consider(match.leaves);
+  for (const subject::MatchResult::Group& group : match.groups) {
+    consider(group.filters);
+    consider(group.remote);
+    if (group.filters.empty() && group.remote.empty()) consider(group.leaves);
+  }
+  return result.second;
+}
+
 std::vector<subject::RouteKey> StreamInterest::GatewaysTo(
     subject::AccountId account, const std::vector<std::string_view>& subjects) {
   if (context_.options->gateway.name.empty()) return {};

@@ -35,10 +35,15 @@ static_assert(config::kStreamShardsMax <= proto::kRaftShardsMax);
 static_assert(jetstream::Host::kClustersTimeoutMs == session::Barriers::kGatewayTimeoutMs);
 static_assert(cluster::kStoreIdMax == raft::kServerIdMax);
 
-// For a consumer of the same name in another cluster.
-bool IsAckForOthers(std::string_view subject, subject::AckMark own) {
+// For a consumer of the same name in another cluster. One that has moved here decides for itself.
+bool IsAckForOthers(std::string_view subject, const jetstream::Settings& settings) {
   const subject::AckMark mark = subject::AckMarkOf(subject);
-  return mark != 0 && mark != own;
+  return mark != 0 && mark != settings.ack_mark &&
+         !(settings.shares_streams() && subject::IsMarkOfCluster(mark));
+}
+
+subject::AckMark OwnAckMark(const session::ShardContext& context) {
+  return context.gateway != nullptr ? context.gateway->replies.own_ack_mark() : 0;
 }
 
 uint64_t DrawSeed() {
@@ -48,19 +53,19 @@ uint64_t DrawSeed() {
 
 jetstream::Settings SettingsWith(session::ShardContext& context, JetStreamOptions options) {
   const session::ServerSettings& server = *context.settings;
-  jetstream::Settings settings = {
-      .options = Complete(std::move(options)),
-      .server_name = server.info.server_name,
-      .cluster_name = server.info.cluster,
-      .gateway_name = server.options.gateway.name,
-      .server_tags = server.options.server_tags,
-      .system_account_name = server.options.system_account,
-      .max_payload_bytes = server.options.max_payload_bytes,
-      .max_pending_bytes = server.options.max_pending_bytes,
-      .has_uplinks = !server.options.leafnodes.remotes.empty(),
-      .has_routes = !server.options.cluster.routes.empty(),
-      .has_operators = !server.options.access.operators.empty(),
-      .ack_mark = subject::AckMarkOfCluster(server.options.gateway.name)};
+  jetstream::Settings settings = {.options = Complete(std::move(options)),
+                                  .server_name = server.info.server_name,
+                                  .cluster_name = server.info.cluster,
+                                  .gateway_name = server.options.gateway.name,
+                                  .server_tags = server.options.server_tags,
+                                  .system_account_name = server.options.system_account,
+                                  .max_payload_bytes = server.options.max_payload_bytes,
+                                  .max_pending_bytes = server.options.max_pending_bytes,
+                                  .has_uplinks = !server.options.leafnodes.remotes.empty(),
+                                  .has_routes = !server.options.cluster.routes.empty(),
+                                  .has_operators = !server.options.access.operators.empty(),
+                                  .has_leaves = server.options.leafnodes.port != 0,
+                                  .ack_mark = OwnAckMark(context)};
   settings.block_bytes = base::SizeOf(base::Size::kBlock, settings.block_bytes);
   settings.journal_file_bytes = base::SizeOf(base::Size::kJournal, settings.journal_file_bytes);
   settings.cache_bytes = base::SizeOf(base::Size::kCache, settings.cache_bytes);
@@ -76,7 +81,6 @@ StreamPort::StreamPort(Shard& shard, DropReport& drops, const OpenDisk& open_dis
                        jetstream::Directory& directory, unsigned first_shard,
                        std::span<FrameLanes> lanes, std::function<void(unsigned shard)> wake)
     : Service(shard.context()),
-      ack_mark_(subject::AckMarkOfCluster(context_.options->gateway.name)),
       first_shard_(first_shard),
       drops_(drops),
       directory_(directory),
@@ -349,6 +353,7 @@ void StreamPort::Work() {
   files_.Work();
   if (handover_.is_active()) handover_.Work();
   if (engine_works()) {
+    engine_->set_ack_mark(OwnAckMark(context_));
     engine_->Work();
     TellCluster();
   }
@@ -406,7 +411,9 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
   // An engine ignores its own responses and deliveries, but cannot tell those of other shards.
   const bool is_client = !as_client_.empty() && as_client_.contains(number);
   if (!is_client && (IsForClientsOnly(source.origin) || !Hears(source))) return;
-  if (ack_mark_ != 0 && IsAckForOthers(message.subject, ack_mark_)) return;
+  if (context_.gateway != nullptr && engine_ != nullptr &&
+      IsAckForOthers(message.subject, engine_->settings()))
+    return;
   const std::string_view subject =
       is_client && !message.shown_subject.empty() ? message.shown_subject : message.subject;
   const bool is_from_hub = source.origin == delivery::Origin::kUplink;
@@ -421,7 +428,8 @@ void StreamPort::OnMessage(const delivery::Subscription& subscription,
       .is_remote = IsFromPeer(source.origin) || IsFromLeaf(source.origin),
       .asks_each_member = is_from_hub && !context_.settings->options.jetstream.domain.empty(),
       .is_from_hub = is_from_hub,
-      .is_in_transfer = message.is_in_transfer};
+      .is_in_transfer = message.is_in_transfer,
+      .trail = message.trail()};
   for (uint32_t i = 0; i < message.count; ++i) {
     std::string_view payload = message.payload_line(i);
     payload.remove_suffix(2);
@@ -467,6 +475,18 @@ uint64_t StreamPort::SubscribeForTransfer(subject::AccountId account, std::strin
                                           bool is_for_hubs) {
   return numbers_.Add(Service::SubscribeInGroup(
       account, subject, is_for_hubs ? subject::kHubTransferGroup : subject::kTransferGroup));
+}
+
+// It has no number, so an upgrade does not pass it on.
+std::shared_ptr<void> StreamPort::Mark(subject::AccountId account, std::string_view subject,
+                                       std::string_view group) {
+  return std::shared_ptr<delivery::Subscription>(
+      &Service::SubscribeInGroup(account, subject, group),
+      [this](delivery::Subscription* mark) { Service::Unsubscribe(*mark); });
+}
+
+size_t StreamPort::CountServers() {
+  return std::max(routes_.members.size() + 1, context_.options->cluster.routes.size());
 }
 
 uint64_t StreamPort::SubscribeAsClient(subject::AccountId account, std::string_view subject) {

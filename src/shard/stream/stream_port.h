@@ -124,6 +124,9 @@ class StreamPort final : public session::Service, private jetstream::Host {
   uint64_t SubscribeForTransfer(subject::AccountId account, std::string_view subject,
                                 bool is_for_hubs) override;
   uint64_t SubscribeAsClient(subject::AccountId account, std::string_view subject) override;
+  std::shared_ptr<void> Mark(subject::AccountId account, std::string_view subject,
+                             std::string_view group) override;
+  size_t CountServers() override;
   bool HadSubscribed(subject::AccountId account, std::string_view subject) override {
     return handover_.HasPlaceholder(account, subject);
   }
@@ -182,7 +185,6 @@ class StreamPort final : public session::Service, private jetstream::Host {
   void TellCluster();
   void OnControlTimeout();
 
-  const uint32_t ack_mark_;
   EngineAccounts accounts_{context_};
   StreamInterest interest_{context_};
   // Of SubscribeAsClient(), by number.

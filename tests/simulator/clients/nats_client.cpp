@@ -21,20 +21,6 @@ bool ChangesMovedStream(const World& world, const std::string& request) {
   });
 }
 
-// A known fault of docs/gateways-jetstream.md. Seed 12351024 has shown it.
-bool MetEndOfMove(const World& world, const std::string& consumer, Time sent_at) {
-  return !world.tries_known_faults &&
-         world.moved_streams.contains(consumer.substr(0, consumer.find('.'))) &&
-         std::ranges::any_of(world.deployment.all, [&](const Node* node) {
-           return std::abs(node->got_stream_at - sent_at) < 500 * kMillisecond;
-         });
-}
-
-bool ConfirmsChange(const std::string& request) {
-  return std::ranges::any_of(std::array{".CREATE.", ".UPDATE.", ".DELETE.", ".PURGE.", ".PAUSE."},
-                             [&](const char* verb) { return absl::StrContains(request, verb); });
-}
-
 }  // namespace
 
 NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user,
@@ -285,9 +271,7 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
     return world_.deployment.home.size() > 1 && IsPresent(Cause::kWrongClock, nullptr) &&
            !MayHaveMetFailure(what, began);
   };
-  if (!Await(expires + kTimeout, is_over) &&
-      !(may_be_late() && Await(2 * kClockJumpMax, is_over)) &&
-      !MetEndOfMove(world_, consumer, began))
+  if (!Await(expires + kTimeout, is_over) && !(may_be_late() && Await(2 * kClockJumpMax, is_over)))
     OnTimeout(what, began);
   Unsubscribe(id);
   return messages;

@@ -145,9 +145,6 @@ class ModelWorkload {
   }
 
   void CheckConsumers() {
-    // A known fault of docs/gateways-jetstream.md.
-    if (world_.moved_streams.contains("MODEL") && !world_.tries_known_faults)
-      std::ranges::for_each(consumers_, &ConsumerModel::ExpectLostDeliveries);
     if (has_dead_letters_) {
       for (const Message& letter : ReadStream(world_, chance_, "DEAD")) {
         ConsumerModel& consumer =

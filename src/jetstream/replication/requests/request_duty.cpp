@@ -70,6 +70,16 @@ bool IsForMeta(Cluster& cluster, const Account& account, const RequestTarget& ta
          cluster.state().Find({account.name(), std::string(target.name)}) == nullptr;
 }
 
+bool MayForwardWithoutLeader(Cluster& cluster, const Account& account,
+                             const RequestTarget& target) {
+  if (!cluster.engine().settings.shares_streams() || !account.enabled() || !target.is_stream ||
+      !(target.repeats || target.only_reads()) || cluster.shared_meta().view().leader != 0)
+    return false;
+  const StreamKey key = {account.name(), std::string(target.name)};
+  return cluster.state().Find(key) == nullptr &&
+         !cluster.engine().directory.names().OwnerOf(key).empty();
+}
+
 Responsibility FindResponsibility(Cluster& cluster, const Account& account,
                                   const RequestTarget& target) {
   if (!IsAboutOneStream(account, target)) return OfMetaGroup(cluster, target);

@@ -20,6 +20,9 @@ struct Responsibility : RequestTable::Situation {
 /// Whether the request goes to the leader of its stream, provided that there is such a stream.
 bool IsAboutOneStream(const Account& account, const RequestTarget& target);
 bool IsForMeta(Cluster& cluster, const Account& account, const RequestTarget& target);
+/// Whether there is no meta leader, another cluster has the stream, and the request may be
+/// repeated.
+bool MayForwardWithoutLeader(Cluster& cluster, const Account& account, const RequestTarget& target);
 Responsibility FindResponsibility(Cluster& cluster, const Account& account,
                                   const RequestTarget& target);
 

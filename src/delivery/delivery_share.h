@@ -1,0 +1,27 @@
+// How much of a link's queue is deliveries of streams. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace martlet::delivery {
+
+/// Deliveries wait while a link is full (see LinkQueues), but those of many streams can be on their
+/// way at once. So they do not count against max_pending, up to as much again.
+class DeliveryShare {
+ public:
+  /// `before` is what the queue had without these bytes.
+  void Add(uint64_t bytes, uint64_t before, uint64_t limit) {
+    bytes_ = std::min(std::min(bytes_, before) + bytes, limit);
+  }
+  /// The rest of a queue of that length.
+  uint64_t Others(uint64_t pending) {
+    bytes_ = std::min(bytes_, pending);
+    return pending - bytes_;
+  }
+
+ private:
+  uint64_t bytes_ = 0;  // too many, if they were first in the queue
+};
+
+}  // namespace martlet::delivery
