@@ -42,6 +42,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   if (const auto message = js::ReadSyncMessage(bytes)) js::CheckSync(*message);
   (void)js::ReadCallMessage(bytes);
+  (void)js::ReadUsageMessage(bytes);
   (void)js::ReadMovePull(bytes);
   (void)js::ReadMovePage(bytes);
   (void)js::ReadMoveReport(bytes);

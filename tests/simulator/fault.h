@@ -95,16 +95,24 @@ class Fault {
   }
 
   void Move() {
-    if (world_.streams.empty()) return;
-    World::Stream stream = chance_.Pick(world_.streams);
-    absl::StrAppend(&stream.fields, R"(,"placement":{"cluster":")",
-                    world_.deployment.PickStores(chance_)[0]->host.name.substr(0, 1), "\"}");
-    NatsClient client(world_, chance_, absl::StrCat("mover", Now()));
-    const auto info = client.Request("$JS.API.STREAM.INFO." + stream.name, "");
-    if (!info) return;
-    world_.moved_streams.insert(stream.name);
-    Order("app", "$JS.API.STREAM.UPDATE." + stream.name,
-          stream.Config(static_cast<int>(info->Number("config.num_replicas"))));
+    BeginMove([this](const std::string& subject, const std::string& body) {
+      Order("app", subject, body);
+    });
+  }
+
+  /// Returns when a move has reached one of its last steps, with the server that has. Null: none
+  /// has.
+  const Host* MoveUntilStep() {
+    const Host* host = nullptr;
+    BeginMove([&](const std::string& subject, const std::string& body) {
+      NatsClient client(world_, chance_, absl::StrCat("operator", Now()));
+      Trace("FAULT", subject + " " + body);
+      client.StartRequest(subject, body);
+      world_.StayBusy(500 * kMillisecond);
+      host =
+          AwaitRareState(kStepsOfMove[chance_.Bits() % kStepsOfMove.size()], Now() + 2 * kSecond);
+    });
+    return host;
   }
 
   void Restart() {
@@ -339,6 +347,20 @@ class Fault {
   void Begin(const std::string& text) {
     text_ = node_.host.name + " " + text;
     Trace("FAULT", text_);
+  }
+
+  template <class Send>
+  void BeginMove(Send send) {
+    if (world_.streams.empty()) return;
+    World::Stream stream = chance_.Pick(world_.streams);
+    absl::StrAppend(&stream.fields, R"(,"placement":{"cluster":")",
+                    world_.deployment.PickStores(chance_)[0]->host.name.substr(0, 1), "\"}");
+    NatsClient client(world_, chance_, absl::StrCat("mover", Now()));
+    const auto info = client.Request("$JS.API.STREAM.INFO." + stream.name, "");
+    if (!info) return;
+    world_.moved_streams.insert(stream.name);
+    send("$JS.API.STREAM.UPDATE." + stream.name,
+         stream.Config(static_cast<int>(info->Number("config.num_replicas"))));
   }
 
   void KillFor(const std::string& text) {

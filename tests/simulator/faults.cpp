@@ -99,6 +99,8 @@ void InjectFaults(World& world, Chance& chance) {
   if (world.victim != nullptr) return InjectSingleFailures(world, chance);
   const std::vector<Fault::Kind> kinds = PickKinds(world, chance);
   const auto odds_of_cluster = chance.Pick<uint64_t>({2, 12});
+  const bool aims_at_moves = std::ranges::count(kinds, &Fault::Move) > 0 &&
+                             world.faults != Faults::kNone && Chance(chance).Fork().OneIn(2);
   std::set<const Node*> taken;
   Tasks tasks(chance);
   for (int64_t left = chance.Between(4, 16); left > 0; --left) {
@@ -108,6 +110,13 @@ void InjectFaults(World& world, Chance& chance) {
         world.has_failures() && (std::ranges::count(kFailureKinds, kind) > 0 ||
                                  kind == &Fault::CutRegion || kind == &Fault::LeaveLaggard);
     std::vector<Node*> nodes = {PickTarget(world, chance.Fork())};
+    if (aims_at_moves) {
+      const Host* const host = Fault(world, chance, *nodes[0]).MoveUntilStep();
+      for (Node* const node : world.deployment.all) {
+        if (&node->host == host && !chance.OneIn(3)) nodes = {node};
+      }
+      world.StayBusy(300 * kMillisecond);
+    }
     if (world.faults == Faults::kNone) {
       nodes.clear();
     } else if (world.faults == Faults::kPlanned) {

@@ -36,7 +36,6 @@ constexpr const char* kUsage = R"(usage: simulator [OPTION...]
   --supercluster   one JetStream in several regions, which two seeds in 21 have anyway
   --sync-interval  servers of a cluster have that setting, as in one seed of 11 anyway
   --ignore-syncs   disks lie, which the checks must notice
-  --known-faults   also do what is known to lose or double messages
   --first-failure  begin no seed after one has failed
   --states         count the seeds that reach each rare state, and fail if one has none
   --trace          print the plan, faults, logs and answers
@@ -81,8 +80,6 @@ const char* ReadArguments(char** words, Arguments& arguments) {
       arguments.run.is_small = true;
     } else if (name == "--first-failure") {
       arguments.failures_max = 1;
-    } else if (name == "--known-faults") {
-      arguments.run.tries_known_faults = true;
     } else if (name == "--states") {
       arguments.counts_states = true;
     } else if (name == "--operator") {

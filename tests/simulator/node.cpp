@@ -43,7 +43,6 @@ void Node::OnLog(const std::string& line) {
     Fail("a server fails", host.name + " " + line);
   is_ready_ |= absl::StrContains(line, "Server is ready");
   if (absl::StrContains(line, "Outbound gateway connection to")) OnGateway(line);
-  if (absl::StrContains(line, "has moved here")) got_stream_at = Now();
   has_dropped_ids |= host.disk.is_full && absl::StrContains(line, "no room for the message ids");
   has_torn_commit |= absl::StrContains(line, "were being written in a crash") &&
                      !IsPresent(Cause::kDamagedBlock, &host);

@@ -38,9 +38,8 @@ class Node {
   bool has_dropped_ids = false;
   /// A power cut has torn a large commit before its acks, which leaves a gap in the sequences.
   bool has_torn_commit = false;
-  Time thawed_at = 0;      // the end of its last freeze
-  Time relinked_at = 0;    // when an outbound gateway was last replaced by one to another server
-  Time got_stream_at = 0;  // from another cluster
+  Time thawed_at = 0;    // the end of its last freeze
+  Time relinked_at = 0;  // when an outbound gateway was last replaced by one to another server
   bool may_lose_power = true;
   std::vector<Time> power_cuts;  // while it was running
   /// The first and last of each range that its log has named as perhaps lost.

@@ -215,7 +215,6 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   world.runs_unsynced =
       workload == "unsynced" || (fits_unsynced && workload.empty() && options.seed % 13 < 3);
   if (is_cluster && (options.has_sync_interval || options.seed % 11 == 0)) AddSyncInterval(world);
-  world.tries_known_faults = options.tries_known_faults;
   PickSizes(chance.Fork());
   StartServers(world, chance, options);
   PushAccounts(world, chance);

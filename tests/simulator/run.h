@@ -19,7 +19,6 @@ struct RunOptions {
   bool is_small = false;
   bool has_sync_interval = false;
   bool ignores_syncs = false;
-  bool tries_known_faults = false;
 };
 
 /// It returns only if all checks pass. A process can do it once.

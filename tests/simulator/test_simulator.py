@@ -45,14 +45,6 @@ def test_it_notices_disks_that_ignore_syncs(simulate):
     assert simulate(*options, seed).returncode == 0
 
 
-@pytest.mark.parametrize("failure, options", [
-    ("messages are copied twice", "--workload stream --faults planned --supercluster")])
-def test_it_reproduces_a_known_fault(simulate, failure, options):
-    last = verdicts(simulate("--known-faults", "--first-failure", "--seeds", 200, *options.split()))[-1]
-    assert failure in last
-    assert simulate("--seed", last.split()[1], *options.split()).returncode == 0
-
-
 def test_a_run_that_counts_states_fails_if_it_misses_one(simulate):
     done = simulate("--faults", "none", "--states")
     assert done.returncode == 1 and "0 of 1 seeds failed" in done.stdout

@@ -116,7 +116,6 @@ struct World {
   bool uses_bucket = false;
   bool runs_unsynced = false;  // see RunUnsynced()
   /// Workloads also do what is known to lose or double messages.
-  bool tries_known_faults = false;
   /// Between regions. Each ends the waiting pull requests of its stream.
   std::set<std::string, std::less<>> moved_streams;
   /// Its restarts count as planned.

@@ -24,6 +24,7 @@ bool MoveSource::Follow(bool was_serving) {
   const StreamConfig& config = stream_.config();
   if (!config.is_leaving() || config.move.value().id != move_.id) return false;
   if (was_serving && config.is_hidden()) {
+    base::RareState("a move is decided");
     is_draining_ = listens_ = checks_publishes_ = true;
     switches_until_ = context_.timers.now() + kSwitchMs;
     marks_.emplace(stream_, subject::MoveRank::kTarget);
@@ -40,6 +41,7 @@ void MoveSource::OnTimer() {
     if (marks_.value().AreKnown()) listens_ = false;
     return;
   }
+  base::RareState("the source of a move parks");
   is_draining_ = false;
   stream_.intake().Configure();
   stream_.OfferDirectGet();

@@ -18,6 +18,7 @@ MoveTarget::MoveTarget(Stream& stream, StreamWriter& writer) : stream_(stream), 
 
 bool MoveTarget::Follow(bool /*was_serving*/) {
   if (pages_ && !stream_.config().is_hidden()) {
+    base::RareState("a stream arrives");
     pages_.reset();
     consumer_inlets_.clear();
     marks_.reset();
@@ -42,6 +43,7 @@ void MoveTarget::OnForConsumer(const Incoming& message) { held_.Add(message, tru
 
 // The marks come first, so that no server sends a copy here without a tag.
 void MoveTarget::Listen() {
+  base::RareState("the target of a move listens");
   listens_ = true;
   marks_.emplace(stream_, subject::MoveRank::kSource);
   stream_.intake().Configure();
@@ -175,6 +177,7 @@ MoveTarget::Outcome MoveTarget::TakeEnd(const MoveEnd& end) {
   handover::Failure failure;
   handover::Reader batches(end.batches, failure);
   stream_.intake().Import(batches);
+  base::RareState("the target of a move has all");
   result_ = MoveReport::Kind::kComplete;
   return Outcome::kTaken;
 }

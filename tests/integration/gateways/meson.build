@@ -25,7 +25,7 @@ endif
 # JetStream. Its servers take turns with the backends.
 gateway_streams = pytest + ['--backends', ','.join(cluster_backends), files('test_streams.py')]
 if has_replication
-  gateway_streams += files('test_delivery_order.py', 'test_shared_streams.py')
+  gateway_streams += files('test_delivery_order.py', 'test_shared_streams.py', 'test_slow_links.py')
 endif
 if get_option('companion')
   gateway_streams += ['--martlet', martlet_cli]

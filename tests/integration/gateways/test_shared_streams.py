@@ -1,11 +1,14 @@
 """`scope: supercluster`: all regions have one set of streams."""
+import concurrent.futures
+import itertools
 import json
+import threading
 
 import pytest
 
 from harness import wait_for
 from mqtt_wire import Device
-from region_streams import UNAVAILABLE, Visitor, sharing, start, with_streams
+from region_streams import UNAVAILABLE, Visitor, origin, sharing, start, with_streams
 
 NOT_FOUND = 10059
 
@@ -136,10 +139,13 @@ def test_a_work_queue_moves_with_its_consumers_and_takes_an_earlier_ack(stage, m
     client.insist(done.reply, b"+ACK")
     move(client, "Q", "west")
     assert error_of(Visitor(east[0], "east").try_api("STREAM.INFO.Q")) == NOT_FOUND
-    client.insist(held.reply, b"+ACK")
+    for server in east:
+        server.kill()
+    Visitor(west[-1]).insist(held.reply, b"+ACK")
     for server in west:
         server.kill()
     world.heal()
+    client = Visitor(east[0])
     assert client.progress("Q", "c") == (2, 2, 0)
     assert client.put("q")["seq"] == 301
     client.wait_for_count("Q", 299)
@@ -178,16 +184,178 @@ def test_a_work_queue_drains_into_its_source_after_moves(stage, moved):
         client.wait_for_count("Q", 0)
 
 
-def test_a_move_that_cannot_end_is_reported_and_cancelled(stage):
-    east, (west,) = start(stage, "MMM-M", sharing()).regions
+@pytest.mark.parametrize("mix", ["M-M", "MMM-MMM"])
+def test_a_move_that_cannot_end_is_reported_and_cancelled(stage, mix):
+    east, west = start(stage, mix, sharing()).regions
     client = Visitor(east[0])
-    config = client.add_stream("S", "s", num_replicas=3)["config"] | {"placement": {"cluster": "west"}}
+    client.add_stream("BIG", "big", num_replicas=len(east), max_bytes=900 << 20, placement={"cluster": "west"})
+    declared = client.add_stream("S", "s", num_replicas=len(east), max_bytes=900 << 20)["config"]
+    config = declared | {"placement": {"cluster": "west"}}
     client.api("STREAM.UPDATE.S", **config)
-    wait_for(lambda: "move_waits" in diagnoses(west), "the report")
+    wait_for(lambda: any("move_waits" in diagnoses(server) for server in west), "the report")
     assert client.put("s")["seq"] == 1
     assert error_of(client.try_api("STREAM.UPDATE.S", **config | {"max_msgs": 5})) == 10124
+    assert "martlet_move" in client.api("STREAM.UPDATE.S", **declared)["config"]
     assert "martlet_move" not in client.api("STREAM.CANCEL_MOVE.S")["config"]
-    wait_for(lambda: "move_waits" not in diagnoses(west), "its end")
+    wait_for(lambda: all("move_waits" not in diagnoses(server) for server in west), "its end")
+
+
+def test_replicas_go_to_a_region_that_has_the_servers(stage):
+    _, (west,) = start(stage, "MMM-M", sharing()).regions
+    client = Visitor(west)
+    info = wait_for(lambda: (answer := client.try_api("STREAM.CREATE.S", name="S", num_replicas=3)).get("config") and answer,
+                    "the directory")
+    assert info["cluster"]["name"] == "east"
+    assert error_of(client.try_api("STREAM.UPDATE.S", **info["config"] | {"placement": {"cluster": "west"}})) == 10005
+
+
+@pytest.mark.parametrize("mix", ["M-M-M", "MMM-MMM-M"])
+def test_equal_publishes_without_replies_are_each_stored_once_through_moves(stage, mix):
+    regions = start(stage, mix, sharing(), delay=0.01).regions
+    admin = Visitor(regions[0][0])
+    admin.add_stream("S", "s", num_replicas=len(regions[0]))
+    publishers = [Visitor(members[-1]) for members in regions]
+    for publisher in publishers:
+        publisher.put("s")
+    # It draws copies to the target before the stream listens there.
+    observer = Visitor(regions[1][0])
+    observer.subscribe("s", "observer")
+    observer.flush()
+    is_done = threading.Event()
+
+    def publish(client):
+        for count in itertools.count():
+            if is_done.wait(0.001):
+                return count
+            client.publish("s", b"same")
+        return None
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        counts = [pool.submit(publish, publisher) for publisher in publishers]
+        try:
+            for region in ("west", "east", "west"):
+                move(admin, "S", region)
+        finally:
+            is_done.set()
+    for publisher in publishers:
+        publisher.put("s")
+    assert admin.count("S") == sum(count.result() for count in counts) + 2 * len(publishers)
+
+
+def test_no_client_can_set_the_mark_of_a_move(stage):
+    client = Visitor(start(stage, "M-M", sharing()).servers[0])
+    client.subscribe("s", "mark", queue="$JS.MOVE.10123456789")
+    client.flush()
+    assert "Permissions Violation" in str(client.errors)
+
+
+def test_a_source_keeps_its_position_and_a_queue_of_a_leaf_drains_after_moves(stage):
+    east, west = start(stage, "M-M", sharing(), hubs=True).servers
+    edge = Visitor(stage.leaf(west, user="a", command=stage.program(), top=with_streams("domain: edge")).wait_for_links())
+    client = Visitor(east)
+    edge.add_stream("Q", "q", retention="workqueue")
+    Visitor(west).add_stream("W", "w", retention="workqueue")
+    Visitor(east, "edge").ready()
+    client.add_stream("ALL", sources=[origin("edge", "Q"), origin("west", "W")])
+    for count, region in enumerate(("east", "west", "east"), 1):
+        move(client, "ALL", region)
+        edge.put("q")
+        client.put("w")
+        edge.wait_for_count("Q", 0)
+        client.wait_for_count("W", 0)
+        assert client.count("ALL") == 2 * count
+    assert "martlet_homes" not in client.about("ALL")["config"]
+
+
+def test_cycles_and_sizes_are_checked_against_streams_of_other_regions(stage):
+    east, west = (Visitor(server) for server in start(stage, "M-M", sharing()).servers)
+    east.add_stream("A", "a", sources=[{"name": "B"}], max_msg_size=1000, allow_direct=True)
+    assert west.about("A")["cluster"]["name"] == "east"
+    assert "cycle" in west.try_api("STREAM.CREATE.B", name="B", sources=[{"name": "A"}])["error"]["description"]
+    assert error_of(west.try_api("STREAM.CREATE.M", name="M", mirror={"name": "A"}, max_msg_size=10)) == 10030
+    assert west.add_stream("M", mirror={"name": "A"})["config"]["mirror_direct"]
+
+
+@pytest.mark.parametrize("mix", ["M-M", "MMM-MMM"])
+def test_the_limits_of_an_account_count_all_regions(stage, mix):
+    def top(region):
+        return sharing()(region).replace("jetstream: enabled", "jetstream: {max_streams: 2, max_file: 1MB}")
+
+    regions = start(stage, mix, top).regions
+    east, west = (Visitor(members[-1]) for members in regions)
+    replicas = len(regions[0])
+    east.add_stream("A", "a", num_replicas=replicas)
+    west.add_stream("B", "b", num_replicas=replicas)
+    east.put("a", b"x" * (900_000 // replicas))
+    wait_for(lambda: west.api("INFO")["storage"] > 900_000, "the usage of east")
+    assert west.api("INFO")["streams"] == 2
+    assert error_of(west.try_api("STREAM.CREATE.C", name="C")) == 10027
+    assert error_of(json.loads(west.insist("b", b"x" * 300_000).body)) == 10002
+    east.api("STREAM.DELETE.A")
+    wait_for(lambda: west.api("INFO")["storage"] == 0, "the end of that usage")
+    west.put("b", b"x" * 300_000)
+
+
+@pytest.mark.parametrize(("mix", "name"), [("M-M-M", "S"), ("M-M-M", "STANDBY"), ("MMM-M-M", "S")])
+def test_a_region_that_was_given_up_sets_aside_what_was_replaced(stage, mix, name):
+    world = start(stage, mix, sharing(), relays=True)
+    east, (west,), (north,) = world.regions
+    there, here = Visitor(east[0]), Visitor(west)
+    there.add_stream("S", "s", num_replicas=len(east))
+    there.add_stream("OTHER", "other")
+    assert Visitor(north).count("OTHER") == here.count("OTHER") == 0
+    world.cut("east")
+    for server in (west, north):
+        admin = Visitor(server.wait_for_gateways(*{"west", "north"} - {server.region}), user="sys")
+        assert json.loads(admin.insist("$SYS.REQ.MARTLET.CLUSTER.FORGET", b"east").body)
+    here.add_stream(name, "s")
+    there.put("s", b"meanwhile")
+    world.heal()
+    wait_for(lambda: any("stream_set_aside" in diagnoses(server) for server in east), "the report")
+    wait_for(lambda: any("has set stream 'A > S' aside at sequence 1" in server.log() for server in east), "the log")
+    for server in east:
+        server.kill()
+    world.heal()
+    there, kept = Visitor(east[0]), Visitor(east[0], "east")
+    assert kept.body("S", 1) == b"meanwhile"
+    assert there.put("s") == {"stream": name, "seq": 1}
+    assert there.about(name)["cluster"]["name"] == "west"
+    assert kept.count("S") == 1
+    assert here.put("other")["stream"] == "OTHER"
+    kept.api("STREAM.DELETE.S")
+    assert there.count(name) == 1
+
+
+def test_a_region_without_a_meta_leader_uses_the_streams_of_others(stage):
+    (east,), west = start(stage, "M-MMM", sharing()).regions
+    client = Visitor(west[0])
+    client.add_stream("OWN", "own", num_replicas=3)
+    Visitor(east).add_stream("S", "s")
+    assert client.count("S") == 0
+    for server in west[1:]:
+        server.kill()
+    assert client.add_consumer("S", "c")["cluster"]["name"] == "east"
+
+
+def test_each_region_shows_tools_one_meta_leader_and_a_purge_reaches_all(stage):
+    world = start(stage, "MMM-MMM", sharing())
+    for members in world.regions:
+        Visitor(members[0]).add_stream(members[0].region, members[0].region, num_replicas=3)
+    for members in world.regions:
+        admin = Visitor(members[0], user="sys")
+        admin.subscribe("pages", "pages")
+        admin.publish("$SYS.REQ.SERVER.PING.JSZ", b"{}", "pages")
+        pages = [json.loads(admin.next().body) for _ in world.servers]
+        assert [page["server"]["cluster"] for page in pages
+                if page["data"].get("meta_cluster", {}).get("leader") == page["server"]["name"]] == [members[0].region]
+    assert admin.api("ACCOUNT.PURGE.A")["initiated"]
+    wait_for(lambda: Visitor(world.servers[0]).names() == [], "the end of both streams")
+
+
+def test_a_domain_with_the_name_of_a_region_means_all_regions(stage):
+    east, west = start(stage, "M-M", lambda _: with_streams("scope: supercluster, domain: east")).servers
+    Visitor(west).add_stream("S", "s")
+    assert Visitor(east, "east").add_stream("S", "s")["cluster"]["name"] == "west"
 
 
 def test_a_device_takes_its_session_to_another_region(stage):

@@ -21,6 +21,11 @@ bool ChangesMovedStream(const World& world, const std::string& request) {
   });
 }
 
+bool ConfirmsChange(const std::string& request) {
+  return std::ranges::any_of(std::array{".CREATE.", ".UPDATE.", ".DELETE.", ".PURGE.", ".PAUSE."},
+                             [&](const char* verb) { return absl::StrContains(request, verb); });
+}
+
 }  // namespace
 
 NatsClient::NatsClient(World& world, Chance& chance, const std::string& name, std::string user,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <span>
 #include <string_view>
 
 #include "os/host.h"
@@ -34,9 +35,17 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a store follows the manifest",
     "stubs are rebuilt",
     "blocks of stubs are joined",
+    "the target of a move listens",
+    "a move is decided",
+    "the source of a move parks",
+    "the target of a move has all",
+    "a stream arrives",
 });
+inline constexpr auto kStepsOfMove = std::span(kRareStates).last<5>();
 
 /// Until the server on that host reaches any of them.
 void AwaitRareState(const Host& host, Time deadline);
+/// Until any server reaches this element of kRareStates. Returns its host, or null.
+const Host* AwaitRareState(const std::string_view& state, Time deadline);
 
 }  // namespace martlet::simulator

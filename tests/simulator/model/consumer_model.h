@@ -42,7 +42,6 @@ class ConsumerModel {
   void OnNak(uint64_t sequence, Time again_from);
   void OnAckOrTerm(uint64_t sequence, bool is_ack, Time now);
   void OnConfirmed(uint64_t sequence, Time now);
-  void ExpectLostDeliveries() { settings_.meets_failures = true; }
   /// When the server has confirmed it.
   void OnPause(Time now, Time until) { pauses_[now] = until; }
 

@@ -23,8 +23,6 @@ class EagerWorkload {
         keeps_messages_ ? R"("retention":"limits")"
                         : chance_.Pick({R"("retention":"interest")", R"("max_msgs":100)"});
     CreateStream(world_, chance_, {"EAGER", absl::StrCat(R"("allow_direct":true,)", retention)});
-    // A known fault of docs/gateways-jetstream.md.
-    if (!world_.deployment.regions.empty() && !world_.tries_known_faults) world_.streams.pop_back();
     Sleep(kInterestTime);
     Tasks clients(chance_);
     for (Node* const node : world_.deployment.home) {

@@ -68,9 +68,10 @@ class StreamWorkload {
       client.Idle(100 * kMillisecond);
   }
 
-  // A known fault: with the domain of its origin's region, a source that moves copies all again.
+  // A source that names its origin's region keeps its position when it moves there, or away.
   std::string External() {
-    if (!world_.tries_known_faults || world_.deployment.regions.empty()) return {};
+    if (world_.deployment.regions.empty() || purges_source_ || Chance(chance_).Fork().OneIn(2))
+      return {};
     std::erase_if(world_.streams, [](const World::Stream& one) { return one.name == "LOG"; });
     const Message info =
         NatsClient(world_, chance_, "find-log").Retry("$JS.API.STREAM.INFO.LOG", "");
@@ -254,7 +255,7 @@ class StreamWorkload {
   const std::string retention_;
   const bool has_mirror_;
   const bool has_source_;
-  const bool purges_source_ = has_source_ && !world_.tries_known_faults && chance_.OneIn(2);
+  const bool purges_source_ = has_source_ && chance_.OneIn(2);
   std::map<uint64_t, std::string> ids_;
   std::map<std::string, uint64_t> sequences_;
   StreamModel log_{{}};  // filled at the end, since several writers have no order before

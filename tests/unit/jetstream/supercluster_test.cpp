@@ -6,6 +6,7 @@
 #include "jetstream/move/move_steps.h"
 #include "jetstream/shared/wire.h"
 #include "jetstream/supercluster/exchange.h"
+#include "jetstream/supercluster/replacements.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -149,6 +150,47 @@ TEST(MoveSteps, OnlyOneCopyServesAndNoneIsDeletedTooEarly) {
   EXPECT_EQ(step(kIncoming, {}), MoveStep::kDiscard);
   EXPECT_EQ(step(kIncoming, {}, Report::kComplete), MoveStep::kFinish);
   EXPECT_EQ(step(kFrozen, {}), MoveStep::kFinish);
+}
+
+TEST(Replacements, AReturningClusterYieldsWhatWasTakenWhileItWasGivenUp) {
+  const auto entry = [](const char* cluster, const char* name, const char* subject) {
+    return DirectoryEntry{
+        .cluster = cluster, .key = {"A", name}, .exists = true, .subjects = {subject}};
+  };
+  const auto replacement = [](const StreamDirectory& directory, const char* name) {
+    return FindReplacement(directory, "b", {"A", name}).value_or(Replacement()).stream;
+  };
+  ClusterRecord a = RecordOfRegion('a', "ab");
+  ClusterRecord b = RecordOfRegion('b', "ab");
+  StreamDirectory directory;
+  directory.Apply({.clusters = {a, b},
+                   .entries = {entry("a", "TWIN", "t"), entry("b", "TWIN", "t"),
+                               entry("b", "ORIGIN", "o.*"), entry("b", "OTHER", "x")}});
+  a.given_up = {GiveUp(directory, "a", "b")};
+  DirectoryEntry promoted = {.cluster = "a",
+                             .key = {"A", "MIRROR"},
+                             .exists = true,
+                             .is_claimed = true,
+                             .claimed_subjects = {"o.1"}};
+  directory.Apply({.clusters = {a}, .entries = {promoted}});
+  EXPECT_EQ(replacement(directory, "ORIGIN"), "") << "a claim may fail";
+  EXPECT_FALSE(HasYielded(directory, "a", a.given_up[0]));
+  directory.Apply({.entries = {entry("a", "MIRROR", "o.1")}});
+  EXPECT_EQ(replacement(directory, "ORIGIN"), "MIRROR");
+  EXPECT_EQ(replacement(directory, "TWIN") + replacement(directory, "OTHER"), "");
+  b.given_up = {{"a"}};
+  directory.Apply({.clusters = {b}});
+  EXPECT_EQ(replacement(directory, "ORIGIN"), "") << "each has given up the other";
+  directory.Apply({.entries = {{.cluster = "b", .key = {"A", "ORIGIN"}}}});
+  EXPECT_TRUE(HasYielded(directory, "a", a.given_up[0]));
+}
+
+TEST(MoveSteps, TheFirstHomeStaysAndMovesAreCounted) {
+  StreamConfig config;
+  for (int i = 0; i < 20; ++i) AddFormerHome(config.homes, {std::to_string(i)});
+  EXPECT_EQ(config.homes.size(), 8U);
+  EXPECT_EQ(config.homes.front().cluster + config.homes.back().cluster, "019");
+  EXPECT_EQ(config.moves(), 20U);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -196,15 +197,78 @@ TEST(AckMark, NumbersThatClientsCompareAsTextGetNoZeros) {
   }
 }
 
-TEST_F(GatewayTest, ClustersWithTheSameMarkKeepTheLongForm) {
+TEST_F(GatewayTest, ClustersWithTheSameMarkGetOthers) {
   int twin = 0;
   while (subject::AckMarkOfDomain(std::to_string(twin)) != subject::AckMarkOfDomain("B")) ++twin;
-  Outbound("B");
-  Outbound(std::to_string(twin));
+  Gateway& out = Outbound("B");
+  Gateway& other = Outbound(std::to_string(twin));
+  for (Gateway* const link : {&out, &other}) Feed(*link, "RS+ $G $JS.ACK.S.c.*.*.*.*.*\r\n");
   Client& client = world().Connect(0);
   Feed(client, "SUB in 1\r\n");
   Feed(Inbound("B"), "RMSG $G in $JS.ACK.B._.S.c.1.2.3.4.0@s 0\r\n\r\n");
-  EXPECT_EQ(client.Take(), "MSG s 1 $JS.ACK.B._.S.c.1.2.3.4.0 0\r\n\r\n");
+  std::string marked;
+  std::string shared;
+  subject::AppendMarkedAck({.rest = "S.c.1.2.3.4.0"}, subject::AckMarkOfDomain("B", 1), marked);
+  subject::AppendMarkedAck({.rest = "S.c.1.2.3.4.0"}, subject::AckMarkOfDomain("B"), shared);
+  EXPECT_EQ(client.Take(), "MSG s 1 " + marked + " 0\r\n\r\n");
+  Feed(client, "PUB " + marked + " 0\r\n\r\nPUB " + shared + " 0\r\n\r\n");
+  EXPECT_EQ(out.Take(), "RMSG $G $JS.ACK.S.c.1.2.3.4.0 0\r\n\r\n");
+  EXPECT_EQ(other.Take(), "");
+}
+
+TEST(AckMark, NoTwoOfManyClustersShareOne) {
+  std::vector<std::string> names(256);
+  for (size_t i = 0; i < names.size(); ++i) names[i] = "region-" + std::to_string(i);
+  std::set<subject::AckMark> first;
+  std::set<subject::AckMark> chosen;
+  for (const std::string& name : names) {
+    first.insert(subject::AckMarkOfDomain(name));
+    chosen.insert(subject::AckMarkAmong(name, names));
+  }
+  EXPECT_LT(first.size(), names.size());
+  EXPECT_EQ(chosen.size(), names.size());
+}
+
+TEST(IncomingMoves, AMessageWithoutATagIsForTheSourceUntilThePongAfterTheMark) {
+  const std::string source = subject::MoveTagOf("A", "S", "east", 0);
+  const std::string target = subject::MoveTagOf("A", "S", "west", 1);
+  IncomingMoves moves;
+  std::string buffer;
+  const auto trail_of = [&](std::string_view subject, std::string_view trail) {
+    Message message = {.subject = subject};
+    delivery::SetTrail(message, trail, buffer);
+    moves.Tag(message);
+    return std::string(message.trail());
+  };
+  moves.Begin(subject::kGlobalAccount, "s.*", source);
+  EXPECT_EQ(trail_of("s.1", ""), source);
+  EXPECT_EQ(trail_of("s.1", target), target);
+  EXPECT_EQ(trail_of("t.1", ""), "");
+  moves.OnPong(4);
+  moves.End(subject::kGlobalAccount, "s.*", source, 6);
+  moves.OnPong(5);
+  EXPECT_EQ(trail_of("s.1", ""), source);
+  moves.OnPong(6);
+  EXPECT_TRUE(moves.empty());
+}
+
+TEST(ClusterInterest, ANewLinkHearsTheMarkOfAMoveBeforeTheSubscription) {
+  struct Link final : ClusterInterest::Listener {
+    void Tell(const ClusterInterest::Wanted& wanted, bool /*on*/) override {
+      heard.append(wanted.subject).append(" ").append(wanted.queue.substr(0, 8)).append(",");
+    }
+    std::string heard;
+  } link;
+  ClusterInterest interest;
+  const std::string mark =
+      subject::MoveGroupOf(subject::MoveRank::kTarget, subject::MoveTagOf("A", "S", "west", 1));
+  for (const std::string& queue : {std::string(), std::string("!"), mark, std::string("q")})
+    interest.Set(1, {.subject = "s", .queue = queue}, true);
+  interest.Add(link);
+  interest.Continue(link, 1);
+  EXPECT_EQ(link.heard, "s $JS.MOVE,s ,s !,");
+  interest.Continue(link, 1);
+  EXPECT_EQ(link.heard, "s $JS.MOVE,s ,s !,s q,");
 }
 
 TEST(AckMark, ASideOfALinkIsNeverTakenForACluster) {
