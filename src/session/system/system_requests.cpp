@@ -74,7 +74,9 @@ bool HasOtherMetaGroup(ShardContext& context, const Message& request) {
   std::ranges::for_each(match.plain, consider);
   std::ranges::for_each(match.remote, consider);
   std::ranges::for_each(match.leaves, consider);
-  if (inbox == nullptr || inbox->leaf() == nullptr || !delivery::IsOfGateway(*inbox)) return false;
+  if (inbox == nullptr || !inbox->remote() || inbox->leaf() == nullptr ||
+      !delivery::IsOfGateway(*inbox))
+    return false;
   const delivery::GatewayPeer* const cluster = delivery::PeerOf(*inbox).gateway.get();
   match.Clear();
   context.index.Match(request.account, "$JS.API.SERVER.REMOVE", match);

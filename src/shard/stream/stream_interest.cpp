@@ -209,7 +209,7 @@ jetstream::LinkLoad StreamInterest::LoadOf(subject::AccountId account, std::stri
   std::pair<size_t, LinkLoad> result = {0, LinkLoad::kNoLink};
   const auto consider = [&](const auto& filters) {
     for (const subject::Filter* const filter : filters) {
-      if (filter->leaf() != nullptr && !MaySendTo(*filter, subject)) continue;
+      if (filter->remote() && filter->leaf() != nullptr && !MaySendTo(*filter, subject)) continue;
       const LinkLoad load = !filter->remote() ? LinkLoad::kNoLink
                             : IsFull(*filter) ? LinkLoad::kFull
                                               : LinkLoad::kFree;

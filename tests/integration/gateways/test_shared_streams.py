@@ -251,7 +251,8 @@ def test_no_client_can_set_the_mark_of_a_move(stage):
 
 def test_a_source_keeps_its_position_and_a_queue_of_a_leaf_drains_after_moves(stage):
     east, west = start(stage, "M-M", sharing(), hubs=True).servers
-    edge = Visitor(stage.leaf(west, user="a", command=stage.program(), top=with_streams("domain: edge")).wait_for_links())
+    leaf = stage.leaf(west, user="a", more="account: A", top=with_streams("domain: edge"), command=stage.program())
+    edge = Visitor(leaf.wait_for_links())
     client = Visitor(east)
     edge.add_stream("Q", "q", retention="workqueue")
     Visitor(west).add_stream("W", "w", retention="workqueue")

@@ -49,10 +49,9 @@ def test_a_backlog_crosses_a_thin_leaf_link(stage, is_routed):
     leader = client.about("S")["cluster"]["leader"]
     hub = next(one for one in hubs if (one.name != leader) == is_routed)
     relay = stage.relay(hub.leaf_port)
-    leaf = stage.node("leaf", stage.program(),
-                      remotes=[f'{{url: "nats://a:p@127.0.0.1:{relay.port}", compression: off}}']).wait_for_links()
+    leaf = stage.leaf(relay, user="a", more="compression: off", command=stage.program()).wait_for_links()
     relay.bytes_per_second = RATE
-    take_backlog(Visitor(leaf, user=None).ready(), pushes=False)
+    take_backlog(Visitor(leaf, "east").ready(), pushes=False)
     assert "Slow Consumer" not in hub.log()
 
 
