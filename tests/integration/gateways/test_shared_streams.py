@@ -203,8 +203,8 @@ def test_a_move_that_cannot_end_is_reported_and_cancelled(stage, mix):
 def test_replicas_go_to_a_region_that_has_the_servers(stage):
     _, (west,) = start(stage, "MMM-M", sharing()).regions
     client = Visitor(west)
-    info = wait_for(lambda: (answer := client.try_api("STREAM.CREATE.S", name="S", num_replicas=3)).get("config") and answer,
-                    "the directory")
+    assert error_of(client.try_api("STREAM.INFO.S")) == NOT_FOUND  # so it has heard of east
+    info = client.add_stream("S", "s", num_replicas=3)
     assert info["cluster"]["name"] == "east"
     assert error_of(client.try_api("STREAM.UPDATE.S", **info["config"] | {"placement": {"cluster": "west"}})) == 10005
 
