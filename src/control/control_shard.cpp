@@ -107,6 +107,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   inquiries_->ShowRemotes([this] { return leaves_->States(); });
   stapler_ = std::make_unique<Stapler>(*loop_, timers_, shared_.log, [this] { BeginStop(); });
   if (sockets_.monitor) {
+    history_ = std::make_unique<HistoryRecorder>(*inquiries_, shared_, *loop_, timers_);
     monitor_ = std::make_unique<MonitorPort>(*inquiries_, shared_.log, *loop_, timers_,
                                              std::move(sockets_.monitor));
   }
@@ -348,6 +349,7 @@ void ControlShard::BeginStop() {
   layer_tasks_->Close();
   stapler_->Close();
   inquiries_->Close();
+  if (history_ != nullptr) history_->Close();
   if (monitor_ != nullptr) monitor_->Close();
 }
 

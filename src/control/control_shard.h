@@ -20,6 +20,7 @@
 #include "control/jobs/password_checker.h"
 #include "control/jobs/stapler.h"
 #include "control/lame_duck.h"
+#include "control/monitoring/history_recorder.h"
 #include "control/monitoring/monitor_port.h"
 #include "control/monitoring/system_desk.h"
 #include "control/peer/cluster_port.h"
@@ -182,6 +183,7 @@ class ControlShard {
   std::unique_ptr<PasswordChecker> passwords_;
   std::unique_ptr<LayerTasks> layer_tasks_;
   std::unique_ptr<Inquiries> inquiries_;
+  std::unique_ptr<HistoryRecorder> history_;  // with the monitoring port
   std::unique_ptr<SystemDesk> system_desk_;
   std::unique_ptr<Stapler> stapler_;
   std::unique_ptr<MonitorPort> monitor_;  // null: no monitoring port

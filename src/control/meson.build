@@ -16,6 +16,7 @@ control_sources = files(
   'monitoring/account_events.cpp',
   'monitoring/answer_encoding.cpp',
   'monitoring/credential_checks.cpp',
+  'monitoring/history_recorder.cpp',
   'monitoring/inquiries.cpp',
   'monitoring/monitor_connection.cpp',
   'monitoring/monitor_port.cpp',

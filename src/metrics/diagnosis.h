@@ -19,6 +19,7 @@ struct Diagnosis {
   std::string stream = {};
   std::string consumer = {};
   uint64_t cid = 0;
+  std::string server = {};  // whose absence is the cause, so that the console shows one problem
 
   std::string_view severity_name() const {
     if (severity == Severity::kInfo) return "info";

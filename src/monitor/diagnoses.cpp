@@ -187,6 +187,7 @@ void DiagnoseMesh(const std::vector<PeerSum>& peers, const std::string& name,
   for (const PeerSum& peer : peers) {
     if (!peer.member.is_connected()) {
       out.push_back(DiagnosePeer(peer.member));
+      out.back().server = peer.member.name;
       continue;
     }
     std::string& list = names[peer.member.software];

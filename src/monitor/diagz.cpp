@@ -31,6 +31,7 @@ void WriteDiagnoses(std::string_view name, const Diagnoses& diagnoses, json::Wri
       json.OptionalMember("stream", one.stream);
       json.OptionalMember("consumer", one.consumer);
       json.OptionalMember("cid", one.cid);
+      json.OptionalMember("server", one.server);
       json.EndObject();
     }
   }
@@ -104,6 +105,8 @@ std::optional<DiagzQuery> ReadDiagz(Query& query) {
   DiagzQuery read;
   read.question.diagnoses = true;
   read.checks_restart = query.Bool("restart");
+  read.wants_history = query.Bool("history");
+  read.question.storage = query.Bool("storage");
   metrics::Selection& selection = read.question.selection;
   selection = {.account = std::string(query.Text({"acc", "account"})),
                .stream = std::string(query.Text("stream")),
@@ -142,6 +145,7 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   DiagnoseRemotes(remotes, diagnoses);
   diagnoses.insert(diagnoses.end(), own.refusals.begin(), own.refusals.end());
   DiagnoseReaders(summary, server.now_ns, diagnoses);
+  if (server.options.console) own.history.Add(diagnoses, own.now_ns);
 
   std::string body;
   json::Writer json(body, server.layout());
@@ -158,6 +162,14 @@ http::Response Diagz(const DiagzQuery& query, const Summary& summary,
   json.Member("leafnodes", server.totals.leaves);
   WriteLinkList(summary, remotes, json);
   if (server.cluster) json.OptionalMember("jetstream_server", server.cluster->streams_elsewhere);
+  if (streams != nullptr && !streams->storage.empty()) {
+    json.Key("storage");
+    json.Json(streams->storage);
+  }
+  if (query.wants_history) {
+    json.Key("history");
+    own.history.Write(own.now_ns, json);
+  }
   if (query.question.streams_max > 0 && streams != nullptr && !streams->listing.empty()) {
     json.Key("streams");
     json.Json(streams->listing);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "monitor/history.h"
 #include "monitor/query.h"
 #include "monitor/summary.h"
 
@@ -12,12 +13,15 @@ namespace martlet::monitor {
 struct DiagzQuery {
   StreamQuestion question;
   bool checks_restart = false;
+  bool wants_history = false;
 };
 
 /// What the control shard has found out.
 struct OwnDiagnoses {
   std::vector<metrics::Diagnosis> refusals;
   std::vector<metrics::Diagnosis> restart_reasons;  // with DiagzQuery::checks_restart
+  History& history;                                 // gets all diagnoses
+  uint64_t now_ns = 0;                              // on its clock
 };
 
 /// Returns nothing if a parameter is invalid; query.error() has the reason.

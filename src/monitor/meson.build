@@ -1,6 +1,6 @@
 console_files = []
 foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 'widgets.js', 'views.js',
-                'connection_views.js', 'history.js', 'routes.js', 'stream_views.js']
+                'connection_views.js', 'history.js', 'incident_views.js', 'routes.js', 'stream_views.js']
   text = import('fs').read('console' / name)
   console_files += '{"' + name + '", {R"file(' + text + ')file"}},'
 endforeach
@@ -22,6 +22,7 @@ monitor_sources = files(
   'gatewayz.cpp',
   'go_values.cpp',
   'healthz.cpp',
+  'history.cpp',
   'jsz.cpp',
   'leafz.cpp',
   'link_interest.cpp',

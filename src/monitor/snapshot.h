@@ -258,6 +258,7 @@ struct StreamQuestion {
   uint64_t streams_max = 0;
   uint64_t consumers_max = 0;
   metrics::Selection selection = {};
+  bool storage = false;  // with `diagnoses`
 };
 struct OfflineStream {
   std::string account;  // empty if unknown, like `stream`
@@ -281,6 +282,7 @@ struct StreamAnswer {
   metrics::Unlisted unlisted = {};
   std::vector<metrics::Diagnosis> diagnoses = {};
   std::vector<metrics::Diagnosis> stop_reasons = {};
+  std::string storage = {};  // a JSON object
 };
 
 /// What became of one option of docs/tuning.md.

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import time
 import urllib.parse
 
 import pytest
@@ -16,7 +17,7 @@ from roaming_client import RoamingClient
 from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
 from superclusters import Stage, url
 
-VIEWS = ("overview", "cluster", "connections", "streams", "diagnoses")
+VIEWS = ("overview", "cluster", "connections", "streams", "storage", "diagnoses", "hour")
 
 
 class Browser:
@@ -104,6 +105,7 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
         browser.wait_for("Healthy", "n1", "cluster C")
         wait_for(lambda: browser.text(".tiles strong")[0] in "123456789", "a rate")
         wait_for(lambda: "p99 –" not in browser.text(".legend"), "a latency")
+        browser.wait_for("Time for a sync of the disk", "(meta leader)")
         browser.open("cluster")
         browser.wait_for("n2", "n3", "Martlet 0.", "s|", selector="svg text")
         browser.wait_for("Yes. No stream would lose its quorum.")
@@ -122,6 +124,8 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
             browser.open("cluster")
             browser.wait_for("n3", "missing", selector=".server.error")
             browser.wait_for("No.", "n3 is offline", "problems")
+            browser.open("streams")
+            browser.wait_for("n3 (offline)", selector="td")
             backgrounds = set()
             for width, scheme in ((1280, "light"), (1280, "dark"), (375, "light")):
                 browser.look(width, scheme)
@@ -136,6 +140,40 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
     assert browser.run("performance.getEntriesByType('resource').every(one => one.name.startsWith(location.origin))")
     first.kill()
     browser.wait_for("No answer", selector="#status")
+
+
+def test_an_incident_from_before_the_page_was_opened(browser, server_command):
+    cluster = start_cluster(server_command, top=accounts("jetstream: {max_file: 1MB}"))
+    try:
+        first, _, third = cluster.members
+        cluster.app.add_stream("S")
+        for _ in range(3):
+            cluster.app.put("S.a", b"x" * 100_000)
+        third.kill()
+        # Nobody asks for /diagz meanwhile, so the server has found this by itself.
+        time.sleep(17)
+        third.start()
+        wait_for(lambda: first.json("/varz")["remotes"] == 2, "the route")
+        browser.look(1280, "light")
+        browser.driver.get(f"http://127.0.0.1:{first.monitor_port}/console#hour")
+        browser.wait_for("Healthy")
+        browser.wait_for("Server n3 is a member of the JetStream cluster and is offline", selector="td")
+        browser.wait_for("received", "files", selector=".legend")
+        assert "still there" not in browser.text()
+        browser.check_looks("incident-hour")
+        browser.open("storage")
+        browser.wait_for("(meta leader)", "APP", "KiB of 1 MiB", selector="td")
+        browser.wait_for("KiB of 1 MiB", selector="td .warning")
+        third.kill()
+        browser.wait_for("offline", selector="td .error")
+        browser.check_looks("incident-storage")
+        browser.open("diagnoses")
+        browser.wait_for("Server n3 is down or cut off", "no route to n3", "is offline",
+                         selector="[data-kind=absent_server]")
+        assert browser.text("#status") == "1 problem"
+        assert browser.driver.get_log("browser") == []
+    finally:
+        cluster.stop()
 
 
 def test_search_leads_to_the_pages_of_a_stream_a_consumer_and_a_connection(browser, cluster):

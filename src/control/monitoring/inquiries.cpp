@@ -208,7 +208,7 @@ void Inquiries::AskDiagz(Asker& asker, const monitor::DiagzQuery& query) {
     auto page = [this, query, reasons = std::move(reasons)](const monitor::Summary& summary,
                                                             const monitor::ServerSnapshot& server) {
       return monitor::Diagz(query, summary, Peers(summary), Remotes(), server,
-                            {DiagnoseRefusals(shared_, server), reasons});
+                            {DiagnoseRefusals(shared_, server), reasons, history_, loop_.Now()});
     };
     Summarize(asker, std::move(page), query.question);
   };

@@ -79,6 +79,7 @@ class Inquiries {
   /// The server as it is now.
   monitor::ServerSnapshot Look();
   monitor::ServerSnapshot LookFor(const Asker& asker);
+  monitor::History& history() { return history_; }
 
   /// Uses these settings from now on.
   void ShowSettings(const session::ServerSettings& settings) { settings_ = &settings; }
@@ -174,6 +175,7 @@ class Inquiries {
 
   monitor::AccountTraffic account_traffic_;
   std::optional<RestartCheck> restart_check_;
+  monitor::History history_;
 
   Queue clients_{*this};
   Queue streams_{*this};

@@ -37,6 +37,7 @@ struct ReportRequest {
   uint64_t streams_max = 0;
   uint64_t consumers_max = 0;
   metrics::Selection selection = {};  // with `diagnoses`
+  bool storage = false;               // likewise
 };
 
 struct Report {
@@ -54,6 +55,7 @@ struct Report {
   metrics::Unlisted unlisted = {};
   std::vector<metrics::Diagnosis> diagnoses = {};
   std::vector<metrics::Diagnosis> stop_reasons = {};
+  std::string storage = {};  // see DescribeStorage()
 };
 
 /// For Report::missing.

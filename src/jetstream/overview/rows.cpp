@@ -43,7 +43,8 @@ void AddGroup(Cluster& cluster, const Replica& replica, StreamRow& row) {
     row.peers.push_back({ServerName(cluster, raft::ServerOf(peer.id)),
                          group.committed() - std::min(peer.matched, group.committed()),
                          peer.votes && IsCurrent(peer, group.committed()) &&
-                             cluster.servers().CanLead(raft::ServerOf(peer.id), group.id())});
+                             cluster.servers().CanLead(raft::ServerOf(peer.id), group.id()),
+                         cluster.servers().IsOnline(raft::ServerOf(peer.id))});
   }
 }
 

@@ -21,6 +21,7 @@ struct PeerRow {
   std::string server;
   uint64_t lag = 0;  // entries
   bool is_current = false;
+  bool is_online = true;
 };
 
 struct FeedRow {

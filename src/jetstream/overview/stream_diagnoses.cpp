@@ -12,6 +12,7 @@
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
 #include "jetstream/overview/stop_check.h"
+#include "jetstream/overview/storage_overview.h"
 #include "jetstream/overview/stream_listing.h"
 #include "jetstream/overview/stuck_consumers.h"
 #include "jetstream/replication/cluster.h"
@@ -180,6 +181,7 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
            "that it alone has, so only if it is gone for good, run: nats server cluster "
            "peer-remove " +
                server.name});
+      out.back().server = server.name;
     } else if (status != nullptr && status->tick_ms >= 3 * raft::Node::kTickMs) {
       out.push_back(
           {"overload", Severity::kWarning,
@@ -223,6 +225,7 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
              " restore the stream from a backup, which loses the messages that are newer than "
              "that.",
          stream.key.account, stream.key.name});
+    if (away.find(", ") == std::string::npos) out.back().server = away;
   }
   if (streams.size() > kNamedMax) {
     out.push_back(
@@ -355,6 +358,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
   DiagnoseOwn(report, asker.engine.cluster != nullptr, report.diagnoses);
+  if (request.storage) report.storage = DescribeStorage(asker.engine);
   DiagnoseClosedAccounts(asker.engine, report.diagnoses);
   DiagnoseSyncs(asker.engine, report.diagnoses);
   DiagnoseOffload(asker.engine, report.diagnoses);

@@ -126,6 +126,7 @@ void WriteListedStream(const StreamRow& row, const metrics::Selection& selection
     json.Member("name", peer.server);
     json.Member("lag", peer.lag);
     json.Member("current", peer.is_current);
+    json.OptionalMember("offline", !peer.is_online);
     json.EndObject();
   }
   json.EndArray();

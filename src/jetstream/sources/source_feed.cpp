@@ -47,7 +47,7 @@ std::string SourceConsumerName(const Stream& target, std::string_view of_one) {
   if (!domain.empty()) text += " " + domain;
   text = auth::ShortHash(text);
   if (!of_one.empty()) text.append(" ").append(of_one);
-  const std::string name =
+  std::string name =
       target.config().mirror ? "JS_MIRROR_" + text : "JS_SRC_" + auth::ShortHash(text);
   // A move changes no name, or a work queue would keep its messages for the former one.
   for (const FormerHome& home : target.config().homes) {

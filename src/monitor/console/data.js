@@ -2,7 +2,12 @@
 
 /**
  * @typedef {{kind: string, severity: string, text: string, fix: string, account?: string, stream?: string,
- *   consumer?: string, cid?: number}} Diagnosis
+ *   consumer?: string, cid?: number, server?: string}} Diagnosis
+ * @typedef {{name: string, memory: number, max_memory: number, storage: number, max_storage: number, online?: boolean,
+ *   disk_full?: boolean}} Stored
+ * @typedef {{meta_leader?: string, servers: Stored[], accounts: Stored[], unlisted_accounts: number}} Storage
+ * @typedef {{points: ({ago: number} & Record<string, number>)[],
+ *   diagnoses: {severity: string, text: string, first_ago: number, last_ago: number, has_ended: boolean}[]}} History
  * @typedef {{name?: string, address: string, state: string, software?: string, rtt?: number,
  *   pending_bytes: number}} Peer
  * @typedef {{name?: string, role: string, account: string, address: string, state: string, rtt?: number,
@@ -19,14 +24,14 @@
  *   max_ack_pending?: number, push_bound?: boolean, order?: Order, dead_letters?: DeadLetters,
  *   config?: Record<string, unknown>}} Consumer
  * @typedef {{account: string, name: string, leader?: string, replicas: number, messages: number, bytes: number,
- *   consumer_count: number, followers: {name: string, lag: number, current: boolean}[],
+ *   consumer_count: number, followers: {name: string, lag: number, current: boolean, offline?: boolean}[],
  *   consumers: Consumer[], first_seq?: number, last_seq?: number, num_subjects?: number,
  *   offload?: {local_bytes: number, offloaded_bytes: number, recalling?: boolean, error?: string, cleanup_error?: string},
  *   sources?: {name: string, lag: number}[], config?: Record<string, unknown>}} Stream
  * @typedef {{server_name: string, software: string, cluster?: string, diagnoses: Diagnosis[], can_stop: boolean,
  *   stop_reasons: Diagnosis[], peers: Peer[], gateways: Gateway[], leafnodes: number, links: Link[],
  *   jetstream_server?: string, streams?: Stream[], unlisted_streams?: number, unlisted_consumers?: number,
- *   incomplete_servers?: string[], server_id: string, now: string}} Diagz
+ *   incomplete_servers?: string[], server_id: string, now: string, storage?: Storage, history?: History}} Diagz
  * @typedef {{cid: number, kind: string, name?: string, ip: string, port: number, account?: string, authorized_user?: string,
  *   lang?: string, version?: string, rtt?: string, uptime: string, pending_bytes: number, in_msgs: number,
  *   out_msgs: number, subscriptions: number, type?: string, mqtt_client?: string, mqtt_version?: string,
@@ -37,7 +42,7 @@
  * @typedef {{labels: Record<string, string>, value: number}} Sample
  * @typedef {{seconds: number, samples: Map<string, Sample[]>}} Scrape
  * @typedef {{clients: number, counts: {name: string, rate: number, total: number}[]}} Mqtt
- * @typedef {{seconds: number, received: number, sent: number, p50: number, p99: number, cpu: number,
+ * @typedef {{seconds: number, received: number, sent: number, p50: number, p99: number, syncP50: number, syncP99: number, cpu: number,
  *   connections: number, subscriptions: number, memory: number, shards: {name: string, load: number}[],
  *   drops: {cause: string, rate: number, total: number}[], mqtt?: Mqtt}} Point
  */
@@ -94,8 +99,24 @@ function readConnzFor({ name, sort, parameters }) {
  */
 export async function readFor(route) {
   const selection = route.name === "connection" ? {} : route.parameters;
-  const [diagz, connz] = await Promise.all([readDiagz({ streams: String(route.name === "streams"), ...selection }), readConnzFor(route)]);
+  const parts = {
+    streams: String(route.name === "streams"),
+    storage: String(["overview", "cluster", "storage"].includes(route.name)),
+    history: String(route.name === "hour"),
+  };
+  const [diagz, connz] = await Promise.all([readDiagz({ ...parts, ...selection }), readConnzFor(route)]);
   return { diagz, connz };
+}
+
+/**
+ * The diagnoses that one absent server has caused are one problem, which takes the place of the gravest.
+ * @type {(diagnoses: Diagnosis[]) => Diagnosis[][]}
+ */
+export function problemsOf(diagnoses) {
+  /** @type {Map<string | number, Diagnosis[]>} */
+  const problems = new Map();
+  diagnoses.forEach((one, index) => problems.set(one.server ?? index, [...(problems.get(one.server ?? index) ?? []), one]));
+  return [...problems.values()];
 }
 
 /** @returns {Promise<Scrape>} */
@@ -157,6 +178,7 @@ export function pointOf(before, now) {
     }));
   const mqttClients = now.samples.get("martlet_mqtt_connections");
   const transit = rates("martlet_transit_seconds_bucket");
+  const syncs = rates("martlet_disk_sync_seconds_bucket");
   const dropped = "martlet_dropped_messages_total";
   return {
     seconds: now.seconds,
@@ -164,6 +186,8 @@ export function pointOf(before, now) {
     sent: sum(rates("martlet_sent_messages_total")),
     p50: quantile(transit, 0.5),
     p99: quantile(transit, 0.99),
+    syncP50: quantile(syncs, 0.5),
+    syncP99: quantile(syncs, 0.99),
     cpu: sum(rates("process_cpu_seconds_total")),
     connections: ofClients("martlet_connections"),
     subscriptions: ofClients("martlet_subscriptions"),

@@ -1,5 +1,5 @@
 // Polls the server and shows the view that the address names.
-import { pointOf, readFor, scrape } from "./data.js";
+import { pointOf, problemsOf, readFor, scrape } from "./data.js";
 import { readRoute, searchAddress } from "./routes.js";
 import { VIEWS } from "./views.js";
 import { CHART_SECONDS } from "./widgets.js";
@@ -35,7 +35,7 @@ function show(model) {
   const { server_name: server, software, cluster, diagnoses } = model.diagz;
   document.title = [Object.values(parameters).at(-1), server, "Martlet"].filter(Boolean).join(" · ");
   byId("server").textContent = [software.replace("Martlet ", ""), server, cluster && `cluster ${cluster}`].filter(Boolean).join(" · ");
-  const problems = diagnoses.filter(({ severity }) => severity !== "info");
+  const problems = problemsOf(diagnoses).map(([gravest]) => gravest).filter(({ severity }) => severity !== "info");
   showStatus(problems[0]?.severity ?? "ok", problems.length === 0 ? "Healthy" : `${problems.length} problem${problems.length > 1 ? "s" : ""}`);
   const view = byId("view");
   view.className = "";

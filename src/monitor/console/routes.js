@@ -11,7 +11,7 @@ export const SORTS = new Map([
 
 /** The parameters that each page requires. Those of streams, consumers and connections are those of the server. */
 const PAGES = new Map(Object.entries({
-  overview: [], cluster: [], connections: [], streams: [], diagnoses: [],
+  overview: [], cluster: [], connections: [], streams: [], storage: [], diagnoses: [], hour: [],
   search: ["search"], stream: ["acc", "stream"], consumer: ["acc", "stream", "consumer"], connection: ["cid"],
 }));
 

@@ -45,8 +45,10 @@ function stateOf(consumer) {
 
 /** @type {(stream: Stream) => Element} */
 function followers(stream) {
-  const each = stream.followers.map(({ name, lag, current }) =>
-    current ? state("ok", `${name} `) : state("error", lag > 0 ? `${name} (${format.exact(lag)} behind) ` : `${name} (not current) `));
+  const each = stream.followers.map(({ name, lag, current, offline }) => {
+    if (offline) return state("error", `${name} (offline) `);
+    return current ? state("ok", `${name} `) : state("error", lag > 0 ? `${name} (${format.exact(lag)} behind) ` : `${name} (not current) `);
+  });
   return html("span", {}, ...each);
 }
 

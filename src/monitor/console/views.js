@@ -1,6 +1,8 @@
 // The views of the whole server, and the table of all views.
 import { connectionTable, connectionView, connectionsView } from "./connection_views.js";
+import { problemsOf } from "./data.js";
 import * as format from "./format.js";
+import { hourView, serverStorage, storageView } from "./incident_views.js";
 import { consumerTable, consumerView, countConsumers, incompleteServers, noJetStream, streamTable, streamView, streamsView } from "./stream_views.js";
 import { card, chart, diagnosis, html, note, severityOf, state, table, tile, topology, wideCard, wideNote } from "./widgets.js";
 
@@ -10,8 +12,17 @@ import { card, chart, diagnosis, html, note, severityOf, state, table, tile, top
  *   route: import("./routes.js").Route}} Model
  */
 
-/** @type {(list: import("./data.js").Diagnosis[]) => Element[]} */
-const diagnosesOrNone = (list) => (list.length > 0 ? list.map((one) => diagnosis(one)) : [note("No problems found.")]);
+/** @type {(causes: import("./data.js").Diagnosis[]) => Element} */
+function problem(causes) {
+  const [gravest] = causes;
+  if (causes.length === 1) return diagnosis(gravest);
+  return html("div", { class: `diagnosis ${gravest.severity}`, "data-kind": "absent_server" },
+    html("p", {}, state(gravest.severity, `Server ${gravest.server} is down or cut off.`)),
+    ...causes.map((one) => html("p", {}, one.text, " ", html("span", { class: "muted" }, one.fix))));
+}
+
+/** @type {(list: import("./data.js").Diagnosis[], most?: number) => Element[]} */
+const diagnosesOrNone = (list, most) => (list.length > 0 ? problemsOf(list).slice(0, most).map(problem) : [note("No problems found.")]);
 
 /** @type {(diagz: Diagz) => Element[]} */
 const stopVerdict = (diagz) => [
@@ -84,8 +95,13 @@ function overview({ diagz, points }) {
       { name: "median", value: (point) => point.p50 },
       { name: "p99", value: (point) => point.p99 },
     ], format.duration)),
-    card("Diagnoses", ...diagnosesOrNone(diagz.diagnoses.slice(0, 3))),
+    card("Diagnoses", ...diagnosesOrNone(diagz.diagnoses, 3)),
     isAlone(diagz) ? "" : card("Topology", topology(diagz)),
+    diagz.storage ? serverStorage(diagz.storage) : "",
+    diagz.storage ? card("Time for a sync of the disk", ...chart(points, [
+      { name: "median", value: (point) => point.syncP50 },
+      { name: "p99", value: (point) => point.syncP99 },
+    ], format.duration)) : "",
     card("Load of the shards", ...now.shards.map(({ name, load }) =>
       html("label", { class: "load" }, name, html("progress", { value: load || 0 }),
         html("span", { class: "number" }, format.percent(load))))),
@@ -111,6 +127,7 @@ function cluster({ diagz }) {
       { title: "Round trip", cell: (peer) => format.duration((peer.rtt ?? NaN) / 1e9), number: true },
       { title: "Backlog", cell: (peer) => format.bytes(peer.pending_bytes), number: true },
     ])),
+    ...(diagz.storage ? [serverStorage(diagz.storage)] : []),
     ...gateways(diagz),
     ...links(diagz),
   ];
@@ -147,5 +164,5 @@ function diagnoses({ diagz }) {
 
 export const VIEWS = new Map(Object.entries({
   overview, cluster, diagnoses, search, connections: connectionsView, connection: connectionView,
-  streams: streamsView, stream: streamView, consumer: consumerView,
+  streams: streamsView, stream: streamView, consumer: consumerView, storage: storageView, hour: hourView,
 }));

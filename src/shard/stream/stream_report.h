@@ -27,7 +27,8 @@ inline jetstream::ReportRequest ReportRequestOf(const monitor::StreamQuestion& q
           .exporter_names = question.exporter_names,
           .streams_max = question.streams_max,
           .consumers_max = question.consumers_max,
-          .selection = question.selection};
+          .selection = question.selection,
+          .storage = question.storage};
 }
 
 inline void FillStreamAnswer(jetstream::Report report, monitor::StreamAnswer& answer) {
@@ -41,6 +42,7 @@ inline void FillStreamAnswer(jetstream::Report report, monitor::StreamAnswer& an
   answer.listing = std::move(report.listing);
   answer.unlisted = std::move(report.unlisted);
   answer.diagnoses = std::move(report.diagnoses);
+  answer.storage = std::move(report.storage);
   answer.stop_reasons = std::move(report.stop_reasons);
   for (const jetstream::OfflineStream& stream : report.offline) {
     answer.offline.push_back({stream.account, stream.name, stream.Describe()});
