@@ -24,6 +24,14 @@ void Context::ArmAt(Timer& timer, int64_t at_ns) {
   timers.Arm(timer, static_cast<uint64_t>((wait_ns + kMillisecondNs - 1) / kMillisecondNs));
 }
 
+bool Context::AwaitsLink(std::shared_ptr<LinkSender>& sender, Timer& wake, AccountId account,
+                         std::string_view subject, int64_t bytes) {
+  if (sender == nullptr) sender = std::make_shared<LinkSender>(LinkSender{timers, wake});
+  if (engine.link_turns.Admit(sender, account, subject, bytes, is_ahead_of_links())) return false;
+  timers.Arm(wake, LinkTurns::kRecheckMs);
+  return true;
+}
+
 std::string Context::NewId() { return host.NewId(); }
 
 Inlet::Inlet(EngineContext& engine, AccountId account, std::string_view subject,

@@ -145,15 +145,14 @@ struct Context {
   /// 22 characters that no other call returns.
   std::string NewId();
 
-  /// Whether a delivery to this subject must wait for the route, gateway or leaf link that it
-  /// takes. The link knows nothing of the messages that wait for a commit, so those are limited
-  /// too.
-  bool AwaitsLink(AccountId account, std::string_view subject) {
-    constexpr size_t kUnsentBytesMax = size_t{4} << 20;
-    const bool is_ahead = outbox.unsent_bytes() > kUnsentBytesMax;
-    return (is_ahead || interest.has_full_links()) &&
-           interest.LoadOf(account, subject) >= (is_ahead ? LinkLoad::kFree : LinkLoad::kFull);
-  }
+  /// A link knows nothing of the messages that wait for a commit, so those are limited too.
+  bool is_ahead_of_links() const { return outbox.unsent_bytes() > (size_t{4} << 20); }
+  /// False: AwaitsLink() is false for all subjects.
+  bool MayAwaitLink() const { return is_ahead_of_links() || engine.link_turns.is_needed(); }
+  /// Whether a message to this subject must wait for the route, gateway or leaf link that it takes.
+  /// `wake` then fires when the sender should try again.
+  bool AwaitsLink(std::shared_ptr<LinkSender>& sender, Timer& wake, AccountId account,
+                  std::string_view subject, int64_t bytes);
 
   /// Sends a response. For the last argument see Outgoing.
   void Send(AccountId account, std::string_view subject, std::string_view headers,

@@ -21,6 +21,7 @@
 #include "jetstream/directory.h"
 #include "jetstream/host.h"
 #include "jetstream/incoming.h"
+#include "jetstream/link_turns.h"
 #include "jetstream/message_queue.h"
 #include "jetstream/settings.h"
 #include "jetstream/stream/stream_cache.h"
@@ -106,6 +107,7 @@ struct EngineContext {
   absl::node_hash_map<AccountId, subject::FilterTree<ExternalOrigin*>> external_origins;
   // By Interest::LinkTo(), the consumers that wait for an answer to flow control.
   absl::flat_hash_map<uint64_t, uint64_t> flows_on_links;
+  LinkTurns link_turns{interest, timers};
   std::vector<std::string> cut_off;                 // see Engine::SetCutOff()
   std::shared_ptr<SharedSubjects> shared_subjects;  // null until the first diagnosis
   WorkList<Context> runnable;

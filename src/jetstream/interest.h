@@ -35,7 +35,10 @@ struct ClusterLink {
 };
 
 /// Of the route, gateway or leaf link behind which a subject has its subscriber.
-enum class LinkLoad : uint8_t { kNoLink, kFree, kFull };
+struct LinkLoad {
+  uint64_t link = 0;  // 0: there is none
+  bool is_full = false;
+};
 
 /// Thread: that of the engine.
 class Interest {
@@ -55,14 +58,12 @@ class Interest {
   /// Whether another server has a subscription with exactly this filter.
   virtual bool HasRemoteFilter(AccountId /*account*/, std::string_view /*filter*/) { return true; }
 
-  /// Whether LoadOf() may say kFull of any subject.
+  /// Whether LoadOf() may find a full link.
   bool has_full_links() const {
     return has_full_links_of_members_ ||
            (full_links_ != nullptr && full_links_->load(std::memory_order_relaxed) != 0);
   }
-  virtual LinkLoad LoadOf(AccountId /*account*/, std::string_view /*subject*/) {
-    return LinkLoad::kNoLink;
-  }
+  virtual LinkLoad LoadOf(AccountId /*account*/, std::string_view /*subject*/) { return {}; }
   /// Takes the body of a message on subject::kFullLinkSubject.
   virtual void OnFullLink(std::string_view /*name*/) {}
 

@@ -54,7 +54,7 @@ struct MixSubscription {
   MixAudience bit = 0;
 };
 
-/// Who publishes and who receives each subject. docs/benchmarks.md has the same as a table.
+/// Who publishes and who receives each subject. bench/README.md has the same as a table.
 ///
 /// Subjects are numbered by popularity, and are named ROOT.SERVICE.KIND.ENTITY. Neighbouring
 /// numbers differ in service and kind, so that the popular ones are spread over both. Producer or

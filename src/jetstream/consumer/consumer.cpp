@@ -288,7 +288,7 @@ void Consumer::OnRemoved(uint64_t sequence, std::string_view subject) {
   if (queue_ != nullptr) [[unlikely]]
     queue_->OnRemoved(sequence);
   acks_.OnRemoved(sequence);
-  if (pace_timer_.armed()) WantDelivery();  // it may be the message that is held
+  if (shared_.pace_timer().armed()) WantDelivery();  // it may be the message that is held
 }
 
 void Consumer::OnPurging(uint64_t sequence, std::string_view subject) {
@@ -308,7 +308,7 @@ void Consumer::FollowPurges() {
   if (std::exchange(purges_, set.purges()) == set.purges()) return;
   cursor_.OnPurged(set.purged_below());
   acks_.OnPurged(set.purged_below());
-  if (pace_timer_.armed()) WantDelivery();
+  if (shared_.pace_timer().armed()) WantDelivery();
 }
 
 // Source: reference needAck.
@@ -375,7 +375,7 @@ Consumer::Found Consumer::FindNext(NextDelivery& next) {
 
 void Consumer::Deliver(size_t messages_max) {
   Found found = Found::kNothing;
-  pace_timer_.Disarm();
+  shared_.pace_timer().Disarm();
   FollowPurges();
   if (IsSimulated()) CheckInvariants();
   int64_t turn_ns = context_.now();
@@ -396,7 +396,8 @@ void Consumer::Deliver(size_t messages_max) {
     if (!Send(next)) break;
   }
   // Nothing else tells when the disk can be read again.
-  if (found == Found::kUnreadable) context_.ArmAt(pace_timer_, context_.now() + kReadRetryNs);
+  if (found == Found::kUnreadable)
+    context_.ArmAt(shared_.pace_timer(), context_.now() + kReadRetryNs);
   if (found == Found::kUnreadable && AwaitsBucket(context_)) {
     context_.offload->reader().WakeLater(name());
     context_.offload->reader().Prefetch(name(), cursor_.ahead());
@@ -404,7 +405,7 @@ void Consumer::Deliver(size_t messages_max) {
   if (found == Found::kUnreadable && BucketHasFailed(context_) && !config_.is_push())
     pull_.FailWithoutWait();
   // Waiting clients learn what has become of their requests.
-  if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !pace_timer_.armed());
+  if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !shared_.pace_timer().armed());
 }
 
 void Consumer::CheckRequests(bool at_end) {
@@ -415,13 +416,6 @@ void Consumer::CheckRequests(bool at_end) {
     return;
   if (context_.changed_pulls.empty()) context_.changed_pulls_since = context_.timers.now();
   context_.changed_pulls.Add(changed_pulls_);
-}
-
-// The pause grows, because thousands of consumers may wait for one link.
-void Consumer::AwaitLink() {
-  constexpr uint8_t kLongestMs = 32;
-  link_wait_ms_ = std::clamp<uint8_t>(2 * link_wait_ms_, 1, kLongestMs);
-  context_.timers.Arm(pace_timer_, link_wait_ms_);
 }
 
 bool Consumer::Send(const NextDelivery& next) {
@@ -445,19 +439,13 @@ bool Consumer::Send(const NextDelivery& next) {
   std::string completed;  // what the request is told behind its last message
   const int64_t now = context_.now();
   if (const int64_t due = pace_.Due(message, next.again, bytes, now); due > now) {
-    context_.ArmAt(pace_timer_, due);
+    context_.ArmAt(shared_.pace_timer(), due);
     return false;
   }
-  if (config_.is_push() && context_.AwaitsLink(stream_.account_id(), subject)) [[unlikely]] {
-    AwaitLink();
-    return false;
-  }
+  if (config_.is_push() && shared_.AwaitsLink(subject, bytes)) return false;
   if (!config_.is_push()) {
     const PullRequest* const request = pull_.NextRequest(bytes);
-    if (request == nullptr) {
-      if (pull_.awaits_link()) AwaitLink();
-      return false;
-    }
+    if (request == nullptr) return false;
     if (context_.served_reply != request->reply)
       last_reply_ = context_.served_reply = request->reply;
     subject = context_.served_reply;  // Serve() may end the request
@@ -469,7 +457,6 @@ bool Consumer::Send(const NextDelivery& next) {
     completed = pull_.Serve();
   }
 
-  link_wait_ms_ = 0;
   const uint64_t sequence = message.sequence;
   const bool awaits_ack = config_.ack_policy != AckPolicy::kNone;
   if (!next.again && !next.was_held) cursor_.Advance(sequence);
@@ -551,8 +538,9 @@ void Consumer::Resign() {
 void Consumer::CheckIsNotStalled() const {
   const bool is_awaited =
       config_.is_push() ? push_.bound() && !push_.stalls() : pull_.waiting() > 0;
-  if (!is_awaited || shared_.wants_delivery() || pause_.will_resume() || pace_timer_.armed() ||
-      pull_.may_lack_interest() || config_.priority_policy == PriorityPolicy::kPinnedClient ||
+  if (!is_awaited || shared_.wants_delivery() || pause_.will_resume() ||
+      shared_.pace_timer().armed() || pull_.may_lack_interest() ||
+      config_.priority_policy == PriorityPolicy::kPinnedClient ||
       config_.priority_policy == PriorityPolicy::kOverflow ||
       purges_ != stream_.consumers().purges() || stream_.has_work())
     return;

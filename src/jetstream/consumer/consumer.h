@@ -166,8 +166,6 @@ class Consumer {
   ConsumerInactivity& inactivity() { return inactivity_; }
 
  private:
-  /// Delivers again in a moment, because a link is full.
-  void AwaitLink();
   friend class StreamMemory;
 
   using Found = FoundDelivery;
@@ -222,9 +220,6 @@ class Consumer {
   uint64_t purges_ = 0;  // of the stream, that it has followed
 
   Timer follower_timer_ = Timer::Bind<&Consumer::WantInterestCheck>(this);
-  // Ends the wait of a message for its time, or for the disk.
-  uint8_t link_wait_ms_ = 0;  // see AwaitLink()
-  Timer pace_timer_ = Timer::Bind<&Consumer::WantDelivery>(this);
 
   std::vector<std::unique_ptr<Inlet>> inlets_;
   // Only in the simulator: the state to which Change() applies.

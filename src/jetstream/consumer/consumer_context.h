@@ -52,6 +52,14 @@ class ConsumerContext {
   /// The same during the deliveries of a turn, after which the engine decides when to go on.
   void ContinueDelivery() { context_.ready.Add(ready_); }
   bool wants_delivery() const { return ready_.linked(); }
+  /// Ends the wait of a message for its time, for the disk or for a link.
+  Timer& pace_timer() { return pace_timer_; }
+  const Timer& pace_timer() const { return pace_timer_; }
+  /// See Context::AwaitsLink().
+  bool AwaitsLink(std::string_view subject, int64_t bytes) {
+    return context_.MayAwaitLink() &&
+           context_.AwaitsLink(link_sender_, pace_timer_, account_id(), subject, bytes);
+  }
 
   /// Notes that the consumer is in use, which postpones its removal for inactivity.
   void Touch() { last_active_ns_ = context_.now(); }
@@ -85,6 +93,8 @@ class ConsumerContext {
   const std::string scope_v1_;
   const std::string scope_v2_;
   int64_t last_active_ns_ = 0;
+  Timer pace_timer_ = Timer::Bind<&ConsumerContext::WantDelivery>(this);
+  std::shared_ptr<LinkSender> link_sender_;  // null until a link was full
 };
 
 template <class Write>

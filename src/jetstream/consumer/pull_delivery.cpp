@@ -202,7 +202,7 @@ const PullRequest* PullDelivery::NextRequest(int64_t bytes) {
       ++cycled;
       continue;
     }
-    if (context_.AwaitsLink(consumer_.stream().account_id(), request.reply)) [[unlikely]] {
+    if (consumer_.AwaitsLink(request.reply, bytes)) [[unlikely]] {
       awaits_link_ = true;
       requests_.Cycle();
       ++cycled;

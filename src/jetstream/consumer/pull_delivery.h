@@ -46,8 +46,6 @@ class PullDelivery {
   /// Returns the request that gets the next message and charges it the bytes, or null if none can
   /// take it. Call Serve() next; the request is valid until then.
   const PullRequest* NextRequest(int64_t bytes);
-  /// Whether that has passed over a request whose link is full.
-  bool awaits_link() const { return awaits_link_; }
   /// Counts the message for that request. Returns the headers of a status that must follow the
   /// message, or an empty text.
   std::string Serve();

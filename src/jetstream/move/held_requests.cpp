@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "jetstream/account.h"
+#include "jetstream/consumer/pull_requests.h"
 #include "jetstream/headers.h"
 #include "jetstream/replication/requests/request_router.h"
 #include "subject/cluster_scope.h"
@@ -26,7 +27,11 @@ bool HeldRequests::Refuse(const Incoming& message, bool is_for_consumer) {
   if (message.reply.empty() || (is_for_consumer && !message.subject.starts_with(kPullPrefix)))
     return false;
   if (is_for_consumer || message.subject.starts_with(kDirectPrefix)) {
-    context_.Send(message.account, message.reply, StatusBlock("408 Request Timeout"), {});
+    // A client pulls again only when it has been given back what it had asked for.
+    PullRequest pull;
+    const bool is_pull = is_for_consumer && ReadPullRequest(message.body, 0, pull).empty();
+    context_.Send(message.account, message.reply,
+                  "NATS/1.0 408 Request Timeout\r\n" + (is_pull ? pull.Rest() : "") + "\r\n", {});
     return true;
   }
   // Without acks its reply subject is for another subscriber.

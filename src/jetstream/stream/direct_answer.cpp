@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/go_text.h"
+#include "jetstream/group_member.h"
 #include "jetstream/headers.h"
 #include "jetstream/offload/stream_offload.h"
 #include "jetstream/rfc3339.h"
@@ -17,25 +18,87 @@ constexpr std::string_view kReadFailed = "500 Cannot Read Message";
 
 }  // namespace
 
+struct DirectAnswer::LinkTurn {
+  void OnDue() { is_due = true; }
+
+  bool is_due = false;
+  Timer timer = Timer::Bind<&LinkTurn::OnDue>(this);
+  std::shared_ptr<LinkSender> sender;
+};
+
+class DirectAnswer::LinkWait final : public Task {
+ public:
+  LinkWait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin)
+      : origin_(std::move(origin)), reply_(answer.reply_), answer_(std::move(answer)) {
+    answer_.reply_ = reply_;
+  }
+
+  Progress Continue() override {
+    const Context& context = answer_.context_;
+    if (has_failed_ || (context.stream == nullptr &&
+                        (context.member == nullptr || context.member->log() == nullptr))) {
+      answer_.Status(kReadFailed);
+      return Progress::kDone;
+    }
+    if (!std::exchange(answer_.turn_->is_due, false)) return Progress::kWaits;
+    answer_.waits_since_ms_ = context.timers.now();
+    if (answer_.Continue()) return Progress::kDone;
+    if (answer_.awaits_link_) return Progress::kWaits;
+    Wait(std::move(answer_), origin_);
+    return Progress::kDone;
+  }
+  void Interrupt() override { has_failed_ = true; }
+  void OnResigned() override { has_failed_ = true; }
+
+ private:
+  const std::shared_ptr<const StreamConfig> origin_;
+  const std::string reply_;
+  DirectAnswer answer_;
+  bool has_failed_ = false;
+};
+
 void DirectAnswer::Start(Context& context, AccountId account,
                          const std::shared_ptr<const StreamConfig>& origin, GetRequest request,
                          std::string_view reply) {
   DirectAnswer answer(context, account, origin.get(), std::move(request), reply);
-  if (answer.Continue()) return;
+  if (!answer.Continue()) Wait(std::move(answer), origin);
+}
+
+void DirectAnswer::Wait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin) {
+  constexpr size_t kTasksMax = 4096;
+  Context& context = answer.context_;
+  if (answer.awaits_link_) {
+    if (context.tasks.size() >= kTasksMax) return (void)answer.Status("429 Too Many Requests");
+    return context.tasks.push_back(std::make_unique<LinkWait>(std::move(answer), origin));
+  }
   StreamOffload& offload = *context.offload;
-  offload.reader().Park([&offload, answer = std::move(answer), origin, inbox = std::string(reply),
+  std::string inbox(answer.reply_);
+  offload.reader().Park([&offload, answer = std::move(answer), origin, inbox = std::move(inbox),
                          resignations = offload.resignations()]() mutable {
-    answer.origin_ = origin.get();
     answer.reply_ = inbox;
     const bool may_have_gap = answer.sent_ > 0 && offload.resignations() != resignations;
-    return !offload.has_log() || may_have_gap ? answer.Status(kReadFailed) : answer.Continue();
+    if (!offload.has_log() || may_have_gap) return answer.Status(kReadFailed);
+    if (answer.Continue()) return true;
+    if (!answer.awaits_link_) return false;
+    Wait(std::move(answer), origin);
+    return true;
   });
 }
 
+bool DirectAnswer::AwaitsLink(int64_t bytes) {
+  if (!context_.MayAwaitLink()) return false;
+  if (turn_ == nullptr) turn_ = std::make_shared<LinkTurn>();
+  return awaits_link_ = context_.AwaitsLink(turn_->sender, turn_->timer, account_, reply_, bytes);
+}
+
 bool DirectAnswer::Continue() {
+  // The last messages of many subjects are found and sent at once, so that none is replaced
+  // between.
+  constexpr int64_t kMultiBytes = 1 << 20;
+  awaits_link_ = false;
   MessageFinder finder(context_, origin_);
   if (request_.multi_last.empty()) return is_batch() ? AnswerBatch(finder) : AnswerOne(finder);
-  return found_.empty() ? BeginMulti(finder) : AnswerMulti(finder);
+  return found_.empty() ? !AwaitsLink(kMultiBytes) && BeginMulti(finder) : AnswerMulti(finder);
 }
 
 bool DirectAnswer::Status(std::string_view status) {
@@ -77,6 +140,7 @@ bool DirectAnswer::AnswerBatch(MessageFinder& finder) {
   for (; exists && !is_full(); from = last_ + 1) {
     exists = finder.Next(filter, from, message);
     if (finder.failed()) return FailOrWait();
+    if (exists && AwaitsLink(std::ssize(message.headers) + std::ssize(message.body))) return false;
     if (exists) Send(message);
   }
   if (!exists) pending_ = 0;

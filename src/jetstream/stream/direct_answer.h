@@ -13,7 +13,7 @@ namespace martlet::jetstream {
 
 class MessageFinder;
 
-/// It goes on in later turns if messages have to come from the bucket.
+/// It goes on in later turns if messages have to come from the bucket, or a batch waits for a link.
 class DirectAnswer {
  public:
   /// The request is valid. `origin`: see MessageFinder.
@@ -22,6 +22,9 @@ class DirectAnswer {
                     std::string_view reply);
 
  private:
+  struct LinkTurn;
+  class LinkWait;
+
   DirectAnswer(Context& context, AccountId account, const StreamConfig* origin, GetRequest request,
                std::string_view reply)
       : context_(context),
@@ -29,6 +32,10 @@ class DirectAnswer {
         origin_(origin),
         request_(std::move(request)),
         reply_(reply) {}
+
+  /// Parks an answer for which Continue() has returned false.
+  static void Wait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin);
+  bool AwaitsLink(int64_t bytes);
 
   // These return false if it has to wait.
   bool Continue();
@@ -56,7 +63,9 @@ class DirectAnswer {
   uint64_t last_ = 0;
   uint64_t pending_ = 0;
   uint64_t up_to_ = 0;
-  std::vector<uint64_t> found_;  // for multi_last, the last one first
+  std::vector<uint64_t> found_;     // for multi_last, the last one first
+  std::shared_ptr<LinkTurn> turn_;  // null until a link was full
+  bool awaits_link_ = false;        // and not the bucket
 };
 
 }  // namespace martlet::jetstream

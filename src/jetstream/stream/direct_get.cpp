@@ -70,6 +70,7 @@ void DirectGet::OnRequest(const Incoming& message) {
       request.multi_last.empty() && request.start_time.empty()) {
     return Status(message.reply, "408 Empty Request");
   }
+  if (is_retired_ && (request.batch > 0 || !request.multi_last.empty())) return;
   if (ExcludesItself(request)) return Status(message.reply, "408 Bad Request");
   DirectAnswer::Start(context_, account_, origin_, std::move(request), message.reply);
 }

@@ -64,6 +64,10 @@ class DirectGet {
   /// The mirror then hides what has expired in the origin.
   void set_origin(std::shared_ptr<const StreamConfig> origin) { origin_ = std::move(origin); }
 
+  /// Another one has taken over. This goes on for the requests that were sent to its subscriptions,
+  /// but leaves batches to the other, since their clients would see both answers.
+  void Retire() { is_retired_ = true; }
+
   /// Whether a reload has changed how it must subscribe.
   bool is_outdated() const { return is_shared_ != Shares(context_); }
 
@@ -78,6 +82,7 @@ class DirectGet {
   Context& context_;
   const AccountId account_;
   const bool is_shared_ = Shares(context_);
+  bool is_retired_ = false;
   const std::string subject_;
   std::shared_ptr<const StreamConfig> origin_;
   Inlet requests_{context_.engine, account_, subject_,

@@ -73,8 +73,11 @@ void Stream::OfferDirectGet() {
     direct_get_.reset();
   } else if (!direct_get_ || direct_get_->is_outdated()) {
     // The new subscriptions come first, or a request in between would find no responders.
-    direct_get_ = std::make_unique<DirectGet>(context_, account_id());
+    retired_get_ = std::exchange(direct_get_, std::make_unique<DirectGet>(context_, account_id()));
+    if (retired_get_) retired_get_->Retire();
   }
+  // A gateway does not give a queue group what was sent for the plain subscriptions of a move.
+  if (retired_get_ && (!direct_get_ || !config_.move)) retired_get_.reset();
 }
 
 void Stream::TakeDirectGet(const Incoming& message) {
@@ -124,7 +127,8 @@ void Stream::OnDeleted() {
 }
 
 bool Stream::BeginTurn() {
-  OfferDirectGet();
+  // The source of a move stops listening a turn before it has answered the queued gets.
+  if (listens()) OfferDirectGet();
   sources_.OfferOriginGets();
   return config_.is_hidden() || expiry_.BeginTurn();
 }

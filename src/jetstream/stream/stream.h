@@ -224,6 +224,7 @@ class Stream {
   StreamWriter writer_{*this};
   StreamIntake intake_{*this, writer_};
   std::unique_ptr<DirectGet> direct_get_;
+  std::unique_ptr<DirectGet> retired_get_;  // see DirectGet::Retire()
   StreamSources sources_{*this, writer_};
   StreamScheduler scheduler_{*this, writer_};
   StreamExpiry expiry_{*this, writer_};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <set>
+#include <tuple>
 
 #include "base/hash.h"
 #include "delivery/accounts.h"
@@ -187,15 +188,18 @@ void StreamInterest::OnFullLink(std::string_view name) {
   has_full_links_of_members_ = true;
 }
 
-bool StreamInterest::IsFull(const subject::Filter& filter) {
-  if (context_.outbox.interconnect().full_links().Has(delivery::TargetOf(filter), full_here_))
-    return true;
-  if (full_on_members_.empty() || filter.leaf() == nullptr ||
-      delivery::PeerOf(filter).holder != leaf::Holder::kRoutedLink)
-    return false;
-  const auto found = full_on_members_.find(delivery::NameOfLeafLink(
-      context_.accounts[filter.account()].name, delivery::PeerOf(filter).origin));
-  return found != full_on_members_.end() && context_.timers.now() < found->second;
+jetstream::LinkLoad StreamInterest::LoadOf(const subject::Filter& filter) {
+  const subject::RouteKey key = delivery::TargetOf(filter);
+  const bool is_full = context_.outbox.interconnect().full_links().Has(key, full_here_);
+  if (filter.leaf() == nullptr || delivery::PeerOf(filter).holder != leaf::Holder::kRoutedLink)
+    return {.link = key, .is_full = is_full};
+  // The route also carries what does not wait for that leaf link.
+  const std::string name = delivery::NameOfLeafLink(context_.accounts[filter.account()].name,
+                                                    delivery::PeerOf(filter).origin);
+  const auto found = full_on_members_.find(name);
+  return {.link = base::HashBytes(name, key) | 1U,
+          .is_full = is_full ||
+                     (found != full_on_members_.end() && context_.timers.now() < found->second)};
 }
 
 // Only the longest filters count. A shorter one is taken for that of an observer, whose slow link
@@ -206,14 +210,12 @@ jetstream::LinkLoad StreamInterest::LoadOf(subject::AccountId account, std::stri
     has_full_links_of_members_ = false;
     full_on_members_.clear();
   }
-  std::pair<size_t, LinkLoad> result = {0, LinkLoad::kNoLink};
+  std::tuple<size_t, bool, uint64_t> result;  // the length of the filter, and its load
   const auto consider = [&](const auto& filters) {
     for (const subject::Filter* const filter : filters) {
       if (filter->remote() && filter->leaf() != nullptr && !MaySendTo(*filter, subject)) continue;
-      const LinkLoad load = !filter->remote() ? LinkLoad::kNoLink
-                            : IsFull(*filter) ? LinkLoad::kFull
-                                              : LinkLoad::kFree;
-      result = std::max(result, {filter->text().size(), load});
+      const LinkLoad load = filter->remote() ? LoadOf(*filter) : LinkLoad{};
+      result = std::max(result, {filter->text().size(), load.is_full, load.link});
     }
   };
   const subject::MatchResult& match = context_.cache.Match(account, subject);
@@ -225,7 +227,7 @@ jetstream::LinkLoad StreamInterest::LoadOf(subject::AccountId account, std::stri
     consider(group.remote);
     if (group.filters.empty() && group.remote.empty()) consider(group.leaves);
   }
-  return result.second;
+  return {.link = std::get<2>(result), .is_full = std::get<1>(result)};
 }
 
 std::vector<subject::RouteKey> StreamInterest::GatewaysTo(

@@ -48,7 +48,7 @@ class StreamInterest final : public jetstream::Interest {
                    jetstream::Engine& engine);
 
  private:
-  bool IsFull(const subject::Filter& filter);
+  jetstream::LinkLoad LoadOf(const subject::Filter& filter);
 
   session::ShardContext& context_;
   delivery::FullLinks::Copy full_here_;

@@ -242,6 +242,41 @@ def test_equal_publishes_without_replies_are_each_stored_once_through_moves(stag
     assert admin.count("S") == sum(count.result() for count in counts) + 2 * len(publishers)
 
 
+@pytest.mark.parametrize("replica_reads", ["false", "true"])
+def test_each_direct_get_is_answered_through_moves(stage, replica_reads):
+    settings = f"scope: supercluster, replica_reads: {replica_reads}"
+    regions = start(stage, "MMM-MMM-M", lambda _: with_streams(settings), delay=0.01).regions
+    admin = Visitor(regions[0][0])
+    admin.add_stream("S", "s", num_replicas=3, allow_direct=True)
+    admin.put("s", b"value")
+    readers = [Visitor(members[-1]) for members in regions]
+    for number, reader in enumerate(readers):
+        wait_for(lambda reader=reader: reader.ask("$JS.API.DIRECT.GET.S.s", b"").body == b"value", "the first answer")
+        reader.subscribe(f"got.{number}.*", "got")
+    is_done = threading.Event()
+
+    def read(number, client):
+        count = 0
+        while not is_done.wait(0.002):
+            client.publish("$JS.API.DIRECT.GET.S.s", b"", f"got.{number}.{count}")
+            count += 1
+        unanswered = set(range(count))
+        while unanswered:
+            answer = client.next()
+            assert answer.body == b"value"
+            unanswered.discard(int(answer.subject.rpartition(".")[2]))
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        results = [pool.submit(read, *reader) for reader in enumerate(readers)]
+        try:
+            for region in ("west", "east"):
+                move(admin, "S", region)
+        finally:
+            is_done.set()
+    for result in results:
+        result.result()
+
+
 def test_no_client_can_set_the_mark_of_a_move(stage):
     client = Visitor(start(stage, "M-M", sharing()).servers[0])
     client.subscribe("s", "mark", queue="$JS.MOVE.10123456789")

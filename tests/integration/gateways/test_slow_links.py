@@ -15,8 +15,8 @@ def small_queues(_region=None):
     return with_streams(more="max_pending: 4MB")
 
 
-def fill_backlog(client, replicas=1):
-    client.add_stream("S", "s", num_replicas=replicas)
+def fill_backlog(client, replicas=1, **config):
+    client.add_stream("S", "s", num_replicas=replicas, **config)
     for _ in range(COUNT):
         client.put("s", b"x" * SIZE)
 
@@ -83,3 +83,39 @@ def test_a_publisher_that_awaits_answers_waits_for_a_thin_gateway(stage):
     for _ in range(COUNT):
         publisher.publish("s", b"x" * SIZE, "acks")
     assert [json.loads(publisher.next().body)["seq"] for _ in range(COUNT)] == list(range(2, COUNT + 2))
+
+
+def test_consumers_take_turns_on_a_thin_gateway(stage):
+    world = start(stage, "M-M", small_queues, relays=True)
+    east, west = world.servers
+    fill_backlog(Visitor(east))
+    worker = Visitor(west, "east")
+    names = [f"c{number}" for number in range(8)]
+    for name in names:
+        worker.add_consumer("S", name, ack_policy="none")
+    worker.subscribe("jobs", "jobs")
+    world.throttle("east", "west", 4 * RATE)
+    for name in names:
+        worker.publish(f"{worker.prefix}CONSUMER.MSG.NEXT.S.{name}", json.dumps({"batch": COUNT}).encode(), "jobs")
+    order = [worker.next().reply.split(".")[-6] for _ in range(len(names) * COUNT)]
+    # The first deliveries leave before the link is full, so the turns show in the middle.
+    middle = order[2 * COUNT:3 * COUNT]
+    assert len(set(middle)) >= len(names) - 2
+    assert max(middle.count(name) for name in names) <= COUNT // 3
+
+
+def test_batches_of_direct_gets_wait_for_a_thin_gateway(stage):
+    world = start(stage, "M-M", small_queues, relays=True)
+    east, west = world.servers
+    fill_backlog(Visitor(east), allow_direct=True)
+    reader = Visitor(west, "east")
+    reader.about("S")
+    reader.subscribe("got", "got")
+    links = west.link_ids()
+    world.throttle("east", "west", 4 * RATE)
+    request = json.dumps({"seq": 1, "batch": COUNT, "max_bytes": 2 * COUNT * SIZE}).encode()
+    for _ in range(3):
+        reader.publish(reader.prefix + "DIRECT.GET.S", request, "got")
+    sizes = [len(reader.next().body) for _ in range(3 * (COUNT + 1))]
+    assert sizes.count(SIZE) == 3 * COUNT
+    assert west.link_ids() == links

@@ -12,7 +12,7 @@
 namespace martlet::simulator {
 namespace {
 
-// A known fault of docs/gateways-jetstream.md.
+// A known fault of docs/known-faults.md.
 bool ChangesMovedStream(const World& world, const std::string& request) {
   return std::ranges::any_of(world.moved_streams, [&](const std::string& name) {
     return request.starts_with("$JS.API.STREAM.PURGE." + name + " ") ||
