@@ -12,7 +12,7 @@ const HOUR_SECONDS = 3600;
 
 /** @type {(used: number, limit: number) => Element} */
 function usage(used, limit) {
-  if (limit < 0) return html("span", {}, format.bytes(used), html("span", { class: "muted" }, " of no limit"));
+  if (limit < 0) return html("span", {}, format.bytes(used), html("span", { class: "muted" }, ", no limit"));
   const share = limit === 0 ? 0 : used / limit;
   const text = `${format.bytes(used)} of ${format.bytes(limit)}`;
   return html("span", { class: "usage" }, html("progress", { value: Math.min(share, 1), "aria-label": format.percent(share) }), " ",
