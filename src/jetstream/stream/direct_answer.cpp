@@ -28,7 +28,7 @@ struct DirectAnswer::LinkTurn {
 
 class DirectAnswer::LinkWait final : public Task {
  public:
-  LinkWait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin)
+  LinkWait(DirectAnswer answer, const std::shared_ptr<const StreamConfig>& origin)
       : origin_(std::move(origin)), reply_(answer.reply_), answer_(std::move(answer)) {
     answer_.reply_ = reply_;
   }
@@ -64,7 +64,7 @@ void DirectAnswer::Start(Context& context, AccountId account,
   if (!answer.Continue()) Wait(std::move(answer), origin);
 }
 
-void DirectAnswer::Wait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin) {
+void DirectAnswer::Wait(DirectAnswer answer, const std::shared_ptr<const StreamConfig>& origin) {
   constexpr size_t kTasksMax = 4096;
   Context& context = answer.context_;
   if (answer.awaits_link_) {

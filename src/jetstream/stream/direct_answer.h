@@ -34,7 +34,7 @@ class DirectAnswer {
         reply_(reply) {}
 
   /// Parks an answer for which Continue() has returned false.
-  static void Wait(DirectAnswer answer, std::shared_ptr<const StreamConfig> origin);
+  static void Wait(DirectAnswer answer, const std::shared_ptr<const StreamConfig>& origin);
   bool AwaitsLink(int64_t bytes);
 
   // These return false if it has to wait.

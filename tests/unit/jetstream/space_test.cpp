@@ -169,12 +169,13 @@ TEST(Reservations, HugeOnesCountInFullAndDoNotOverflow) {
   config.name = "HUGE";
   config.replicas = 3;
   config.max_bytes = 4'000'000'000'000'000'000;
-  ASSERT_EQ(catalog.Claim(config, {account, server}).number, 0);
+  const StreamCatalog::Limits limits = {account, server, false, catalog.elsewhere()};
+  ASSERT_EQ(catalog.Claim(config, limits).number, 0);
   config.name = "SMALL";
   config.max_bytes = 1;
-  EXPECT_EQ(catalog.Claim(config, {account, server}).number, 10047);
+  EXPECT_EQ(catalog.Claim(config, limits).number, 10047);
   catalog.DropClaim("HUGE");
-  EXPECT_EQ(catalog.Claim(config, {account, server}).number, 0);
+  EXPECT_EQ(catalog.Claim(config, limits).number, 0);
 }
 
 }  // namespace
