@@ -4,7 +4,15 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "delivery/message.h"
+#include "delivery/origin.h"
+
 namespace martlet::delivery {
+
+/// Whether it is a delivery of a consumer, or an answer of this server's JetStream.
+inline bool IsOfStream(const Message& message, Origin origin) {
+  return !message.shown_subject.empty() || IsForClientsOnly(origin);
+}
 
 /// Deliveries wait while a link is full (see LinkQueues), but those of many streams can be on their
 /// way at once. So they do not count against max_pending, up to as much again.

@@ -25,7 +25,7 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
   } else {
     if (IsFromLeaf(origin) && IsOfForeignUser(message)) return;
     AppendRewritten(message, queues, origin);
-    if (!message.shown_subject.empty())
+    if (IsOfStream(message, origin))
       deliveries_.Add(outbound().pending_bytes() - pending, pending, limit());
   }
   const uint64_t bytes = message.count * message.payload.size();

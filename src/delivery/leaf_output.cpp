@@ -14,18 +14,20 @@ void LeafOutput::SendLine(std::string_view line) {
   AfterAppend();
 }
 
-void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers) {
+void LeafOutput::Deliver(const Message& message, std::string_view queues, bool takes_headers,
+                         Origin origin) {
   if (message.subject.starts_with("$MQTT.") && screen_ != nullptr) [[unlikely]]
-    return WriteScreened(message, queues, takes_headers);
-  Write(message, queues, takes_headers);
+    return WriteScreened(message, queues, takes_headers, origin);
+  Write(message, queues, takes_headers, origin);
 }
 
-void LeafOutput::WriteScreened(const Message& message, std::string_view queues,
-                               bool takes_headers) {
-  screen_(message, [&](const Message& passed) { Write(passed, queues, takes_headers); });
+void LeafOutput::WriteScreened(const Message& message, std::string_view queues, bool takes_headers,
+                               Origin origin) {
+  screen_(message, [&](const Message& passed) { Write(passed, queues, takes_headers, origin); });
 }
 
-void LeafOutput::Write(const Message& message, std::string_view queues, bool takes_headers) {
+void LeafOutput::Write(const Message& message, std::string_view queues, bool takes_headers,
+                       Origin origin) {
   ShardCore& core = connection_.core();
   const uint64_t before = pending_bytes();
   if (message.trail_bytes != 0) [[unlikely]] {
@@ -40,7 +42,7 @@ void LeafOutput::Write(const Message& message, std::string_view queues, bool tak
   }
   if (message.trail_bytes != 0) [[unlikely]]
     out().Append("+OK\r\n");
-  if (!message.shown_subject.empty())
+  if (IsOfStream(message, origin))
     deliveries_.Add(pending_bytes() - before, before,
                     static_cast<uint64_t>(core.options->max_pending_bytes));
   const uint64_t bytes = message.count * message.payload.size();
@@ -54,13 +56,14 @@ void LeafOutput::Write(const Message& message, std::string_view queues, bool tak
   AfterAppend();
 }
 
-void LeafOutput::DeliverMarked(Message message, std::string_view queues, bool takes_headers) {
+void LeafOutput::DeliverMarked(Message message, std::string_view queues, bool takes_headers,
+                               Origin origin) {
   // A response with a prefix has taken no route, and is meant to come back.
   if (!queues.starts_with(kGatewayMark)) {
     const std::string& account = connection_.core().accounts[account_].name;
     SetTrail(message, message.trail(), MemberMark(member_, account, message.subject), trail_);
   }
-  Deliver(message, queues, takes_headers);
+  Deliver(message, queues, takes_headers, origin);
 }
 
 void LeafOutput::AppendResponse(Message message, std::string_view queues, bool takes_headers) {

@@ -38,9 +38,9 @@ class LeafOutput {
   void SendLine(std::string_view line);
   /// A message or a run; `queues` are the groups that are to get it there, maybe behind a
   /// kGatewayMark.
-  void Deliver(const Message& message, std::string_view queues, bool takes_headers);
+  void Deliver(const Message& message, std::string_view queues, bool takes_headers, Origin origin);
   /// The same with this server's mark; see member_mark.h. REQUIRES: marks().
-  void DeliverMarked(Message message, std::string_view queues, bool takes_headers);
+  void DeliverMarked(Message message, std::string_view queues, bool takes_headers, Origin origin);
 
   /// This server's hash, and the link's account. An empty hash: the hub leads to no other member.
   void SetMember(std::string hash, AccountId account) {
@@ -56,9 +56,9 @@ class LeafOutput {
 
  private:
   Outbound& out() { return compressed_.in_front_of(connection_.outbound()); }
-  void Write(const Message& message, std::string_view queues, bool takes_headers);
+  void Write(const Message& message, std::string_view queues, bool takes_headers, Origin origin);
   [[gnu::noinline]] void WriteScreened(const Message& message, std::string_view queues,
-                                       bool takes_headers);
+                                       bool takes_headers, Origin origin);
   [[gnu::noinline]] void AppendResponse(Message message, std::string_view queues,
                                         bool takes_headers);
   void AfterAppend();

@@ -225,8 +225,8 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
   const LeafPeer& peer = *found->second.peer;
   const auto send = [&](const Message& sent) {
     if (output.marks() && ReachesRoutes(message, source, *core_.options)) [[unlikely]]
-      return output.DeliverMarked(sent, queues, peer.takes_headers);
-    output.Deliver(sent, queues, peer.takes_headers);
+      return output.DeliverMarked(sent, queues, peer.takes_headers, source.origin);
+    output.Deliver(sent, queues, peer.takes_headers, source.origin);
   };
   if (peer.import == nullptr) {
     send(message);

@@ -1,12 +1,14 @@
 // The state that the parts of one stream share.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -41,6 +43,8 @@ class Task {
   virtual ~Task() = default;
   /// After kWaits it calls Context::WantWork() when it can continue.
   virtual Progress Continue() = 0;
+  /// Whether an upgrade in place waits for it, and fails if it goes on.
+  virtual bool delays_upgrade() const { return true; }
   /// An upgrade is about to end it. One more Continue() follows, which can tell its client.
   virtual void Interrupt() {}
   /// The stream's leader has resigned, and has dropped the messages that its outbox held.
@@ -146,7 +150,10 @@ struct Context {
   std::string NewId();
 
   /// A link knows nothing of the messages that wait for a commit, so those are limited too.
-  bool is_ahead_of_links() const { return outbox.unsent_bytes() > (size_t{4} << 20); }
+  bool is_ahead_of_links() const {
+    return std::cmp_greater(outbox.unsent_bytes(),
+                            std::min(int64_t{4} << 20, settings.max_pending_bytes / 4));
+  }
   /// False: AwaitsLink() is false for all subjects.
   bool MayAwaitLink() const { return is_ahead_of_links() || engine.link_turns.is_needed(); }
   /// Whether a message to this subject must wait for the route, gateway or leaf link that it takes.

@@ -16,12 +16,17 @@ namespace {
 
 constexpr std::string_view kReadFailed = "500 Cannot Read Message";
 
+int64_t BytesToSend(const store::StoredMessage& message) {
+  return std::ssize(message.headers) + std::ssize(message.body);
+}
+
 }  // namespace
 
 struct DirectAnswer::LinkTurn {
   void OnDue() { is_due = true; }
 
   bool is_due = false;
+  size_t unsent = 0;  // parts of the batch that the outbox holds or has dropped
   Timer timer = Timer::Bind<&LinkTurn::OnDue>(this);
   std::shared_ptr<LinkSender> sender;
 };
@@ -31,29 +36,45 @@ class DirectAnswer::LinkWait final : public Task {
   LinkWait(DirectAnswer answer, const std::shared_ptr<const StreamConfig>& origin)
       : origin_(std::move(origin)), reply_(answer.reply_), answer_(std::move(answer)) {
     answer_.reply_ = reply_;
+    NoteUnsent();
   }
 
   Progress Continue() override {
     const Context& context = answer_.context_;
-    if (has_failed_ || (context.stream == nullptr &&
-                        (context.member == nullptr || context.member->log() == nullptr))) {
+    const GroupMember* const member = context.member;
+    const bool is_due = std::exchange(answer_.turn_->is_due, false);
+    // A leader that has stepped down goes on as a follower, unless its log is being replaced.
+    if (has_failed_ ||
+        (context.stream == nullptr &&
+         (member == nullptr || member->log() == nullptr || (is_due && member->is_busy())))) {
       answer_.Status(kReadFailed);
       return Progress::kDone;
     }
-    if (!std::exchange(answer_.turn_->is_due, false)) return Progress::kWaits;
+    if (!is_due) return Progress::kWaits;
     answer_.waits_since_ms_ = context.timers.now();
     if (answer_.Continue()) return Progress::kDone;
-    if (answer_.awaits_link_) return Progress::kWaits;
+    if (answer_.awaits_link_) {
+      NoteUnsent();
+      return Progress::kWaits;
+    }
     Wait(std::move(answer_), origin_);
     return Progress::kDone;
   }
   void Interrupt() override { has_failed_ = true; }
-  void OnResigned() override { has_failed_ = true; }
+  void OnResigned() override { has_failed_ |= answer_.turn_->unsent > 0; }
+  bool delays_upgrade() const override { return false; }
 
  private:
+  void NoteUnsent() {
+    if (std::exchange(noted_, answer_.sent_) == answer_.sent_) return;
+    ++answer_.turn_->unsent;
+    answer_.context_.outbox.Defer([turn = answer_.turn_] { --turn->unsent; });
+  }
+
   const std::shared_ptr<const StreamConfig> origin_;
   const std::string reply_;
   DirectAnswer answer_;
+  int64_t noted_ = 0;
   bool has_failed_ = false;
 };
 
@@ -92,13 +113,10 @@ bool DirectAnswer::AwaitsLink(int64_t bytes) {
 }
 
 bool DirectAnswer::Continue() {
-  // The last messages of many subjects are found and sent at once, so that none is replaced
-  // between.
-  constexpr int64_t kMultiBytes = 1 << 20;
   awaits_link_ = false;
   MessageFinder finder(context_, origin_);
   if (request_.multi_last.empty()) return is_batch() ? AnswerBatch(finder) : AnswerOne(finder);
-  return found_.empty() ? !AwaitsLink(kMultiBytes) && BeginMulti(finder) : AnswerMulti(finder);
+  return found_.empty() ? BeginMulti(finder) : AnswerMulti(finder);
 }
 
 bool DirectAnswer::Status(std::string_view status) {
@@ -140,7 +158,7 @@ bool DirectAnswer::AnswerBatch(MessageFinder& finder) {
   for (; exists && !is_full(); from = last_ + 1) {
     exists = finder.Next(filter, from, message);
     if (finder.failed()) return FailOrWait();
-    if (exists && AwaitsLink(std::ssize(message.headers) + std::ssize(message.body))) return false;
+    if (exists && AwaitsLink(BytesToSend(message))) return false;
     if (exists) Send(message);
   }
   if (!exists) pending_ = 0;
@@ -172,10 +190,15 @@ bool DirectAnswer::BeginMulti(MessageFinder& finder) {
   return AnswerMulti(finder);
 }
 
+// A message that is replaced during a wait would be missing from the result. So small answers do
+// not wait, and large ones then fail.
 bool DirectAnswer::AnswerMulti(MessageFinder& finder) {
+  constexpr int64_t kAtOnceBytes = 256 << 10;
   for (store::StoredMessage message; !found_.empty() && !is_full(); found_.pop_back()) {
     const bool exists = finder.At(found_.back(), message);
     if (finder.failed()) return FailOrWait();
+    if (!exists && turn_ != nullptr) return Status(kReadFailed);
+    if (exists && bytes_ > kAtOnceBytes && AwaitsLink(BytesToSend(message))) return false;
     if (exists) Send(message);
   }
   return EndBatch();

@@ -108,7 +108,8 @@ bool EngineHandover::ContinueMoves() {
 }
 
 bool EngineHandover::has_tasks() const {
-  return !engine_.strands->AllOf([](Strand& strand) { return strand.tasks.empty(); });
+  return !engine_.strands->AllOf(
+      [](Strand& strand) { return std::ranges::none_of(strand.tasks, &Task::delays_upgrade); });
 }
 
 // Without the subscriptions of a successor, all that clients send during the pause would find no

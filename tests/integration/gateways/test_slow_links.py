@@ -15,8 +15,8 @@ def small_queues(_region=None):
     return with_streams(more="max_pending: 4MB")
 
 
-def fill_backlog(client, replicas=1, **config):
-    client.add_stream("S", "s", num_replicas=replicas, **config)
+def fill_backlog(client, replicas=1):
+    client.add_stream("S", "s", num_replicas=replicas)
     for _ in range(COUNT):
         client.put("s", b"x" * SIZE)
 
@@ -104,16 +104,20 @@ def test_consumers_take_turns_on_a_thin_gateway(stage):
     assert max(middle.count(name) for name in names) <= COUNT // 3
 
 
-def test_batches_of_direct_gets_wait_for_a_thin_gateway(stage):
+@pytest.mark.parametrize("selection", [{"seq": 1}, {"multi_last": ["s.*"]}])
+def test_batches_of_direct_gets_wait_for_a_thin_gateway(stage, selection):
     world = start(stage, "M-M", small_queues, relays=True)
     east, west = world.servers
-    fill_backlog(Visitor(east), allow_direct=True)
+    writer = Visitor(east)
+    writer.add_stream("S", "s.*", allow_direct=True)
+    for number in range(COUNT):
+        writer.put(f"s.{number}", b"x" * SIZE)
     reader = Visitor(west, "east")
     reader.about("S")
     reader.subscribe("got", "got")
     links = west.link_ids()
     world.throttle("east", "west", 4 * RATE)
-    request = json.dumps({"seq": 1, "batch": COUNT, "max_bytes": 2 * COUNT * SIZE}).encode()
+    request = json.dumps(selection | {"batch": COUNT, "max_bytes": 2 * COUNT * SIZE}).encode()
     for _ in range(3):
         reader.publish(reader.prefix + "DIRECT.GET.S", request, "got")
     sizes = [len(reader.next().body) for _ in range(3 * (COUNT + 1))]
