@@ -94,10 +94,10 @@ class Builder:
             reason = f"{pathlib.Path(what).name} failed ({status}); see {self.log}"
             raise Skip(reason) if kind == "fetch" else Failure(reason)
 
-    def tool(self, name, hint=HINT):
+    def tool(self, name):
         path = shutil.which(name)
         if not path:
-            raise Skip(f"{name} not found; {hint}")
+            raise Skip(f"{name} not found; see tests/interop/README.md")
         return path
 
     def build(self, steps, allowed):
@@ -125,39 +125,14 @@ def version(argv, pattern=r"(\d+)\.(\d+)"):
 
 
 def go_build(builder, package, output):
-    """Builds with the toolchain that go.mod names. The Go on PATH only downloads it."""
     go = builder.tool("go")
-    have = version(["env", "GOTOOLCHAIN=local", go, "version"], r"go(\d+)\.(\d+)")
-    if have < (1, 19):
-        raise Skip(f"Go {have[0]}.{have[1]} is older than 1.19; {HINT}")
-    wanted = re.search(r"^toolchain (go\S+)", (builder.work / "go.mod").read_text(), re.MULTILINE)[1]
-    env = {"GOTOOLCHAIN": wanted, "GOWORK": "off", "GOGC": "400"}  # the compiler collects less often
-    if have < (1, 21):  # the first that knows GOTOOLCHAIN
-        root = fetch_go(builder, go, wanted)
-        go = root / "bin" / "go"
-        env.update(GOTOOLCHAIN="local", GOROOT=str(root))
+    have = version([go, "version"], r"go(\d+)\.(\d+)")
+    if have < (1, 27):
+        raise Skip(f"Go {have[0]}.{have[1]} is older than 1.27")
+    env = {"GOTOOLCHAIN": "local", "GOWORK": "off", "GOGC": "400"}  # the compiler collects less often
     builder.run("fetch", go, "list", "-buildvcs=false", "-deps", package, env=env)
     no_debug_info = ("-gcflags=all=-dwarf=false", "-ldflags=-w")  # the same code, built sooner
     builder.run("compile", go, "build", "-buildvcs=false", *no_debug_info, "-o", output, package, env=env)
-
-
-def fetch_go(b, go, wanted):
-    """The folder of that Go release, downloaded as newer ones do it: it is a module."""
-    words = subprocess.run([go, "env", "GOMODCACHE", "GOOS", "GOARCH"], capture_output=True, text=True).stdout.split()
-    module = f"golang.org/toolchain@v0.0.1-{wanted}.{words[1]}-{words[2]}"
-    root = b.out.parent / wanted  # for all of them
-    if root.exists():
-        return root
-    b.run("fetch", go, "mod", "download", module, cwd=b.out)
-    unfinished = root.with_name(wanted + ".unfinished")
-    shutil.rmtree(unfinished, ignore_errors=True)
-    # A module has no nested go.mod, and nothing in it may be executed.
-    b.run("compile", "cp", "-r", "--no-preserve=mode", f"{words[0]}/{module}", unfinished)
-    b.run("compile", "cp", unfinished / "src" / "_go.mod", unfinished / "src" / "go.mod")
-    for program in (*unfinished.glob("bin/*"), *unfinished.glob("pkg/tool/*/*")):
-        program.chmod(0o755)
-    unfinished.rename(root)
-    return root
 
 
 class Client:
@@ -213,17 +188,15 @@ class PythonClient(Client):
 class JsClient(Client):
     def steps(self, b):
         have = version([b.tool("node"), "--version"])
-        if have < (18, 0):
-            raise Skip(f"node {have[0]} is older than 18; {HINT}")
+        if have < (26, 0):
+            raise Skip(f"node {have[0]} is older than 26")
         b.run("fetch", b.tool("npm"), "ci", "--ignore-scripts", "--no-audit", "--no-fund")
 
     def argv(self):
         return [self.builder.tool("node"), self.builder.work / "main.js"]
 
     def secure_argv(self):
-        node = self.builder.tool("node")
-        has_flag = version([node, "--version"]) >= (20, 10)  # until 22 it hides its WebSocket
-        return [node, *(["--experimental-websocket"] if has_flag else []), self.builder.work / "secure.js"]
+        return [self.builder.tool("node"), self.builder.work / "secure.js"]
 
 
 class RustClient(Client):
@@ -232,8 +205,8 @@ class RustClient(Client):
     def steps(self, b):
         cargo = b.tool("cargo")
         have = version([b.tool("rustc"), "--version"])
-        if have < (1, 89):
-            raise Skip(f"rustc {have[0]}.{have[1]} is older than 1.89, which async-nats needs; {HINT}")
+        if have < (1, 100):
+            raise Skip(f"rustc {have[0]}.{have[1]} is older than 1.100")
         target = ("--target-dir", b.out / "target")
         b.run("fetch", cargo, "fetch", "--locked")
         b.run("compile", cargo, "build", "--locked", "--offline", *target)
@@ -246,7 +219,7 @@ class JavaClient(Client):
     def steps(self, b):
         javac = b.tool("javac")
         b.run("fetch", b.tool("mvn"), "dependency:copy-dependencies", "-B", "-DoutputDirectory=lib")
-        b.run("compile", javac, "--release", "11", "-cp", "lib/*", "-d", "classes", "Main.java", "Secure.java",
+        b.run("compile", javac, "--release", "25", "-cp", "lib/*", "-d", "classes", "Main.java", "Secure.java",
               "Streams.java")
 
     def argv(self):
@@ -267,7 +240,7 @@ class CClient(Client):
         probe = [cc, "-fsyntax-only", "-include", "nats/nats.h", "-x", "c", os.devnull]
         if subprocess.run(probe, capture_output=True).returncode != 0:
             raise Skip(f"nats/nats.h (libnats-dev) not found; {HINT}")
-        flags = ("-std=c11", "-Wall", "-Wextra", "-O1", "-pthread")
+        flags = ("-std=c23", "-Wall", "-Wextra", "-O1", "-pthread")
         b.run("compile", cc, *flags, "main.c", "-o", b.out / "interop", "-lnats")
         b.run("compile", cc, *flags, "roam.c", "-o", b.out / "roam", "-lnats")
         b.run("compile", cc, *flags, "secure.c", "-o", b.out / "secure", "-lnats")

@@ -73,7 +73,7 @@ def browser(request):
     programs = [shutil.which(name) for name in ("chromium", "chromedriver")]
     if not all(programs) or not importlib.util.find_spec("selenium"):
         (pytest.fail if request.config.option.nothing_missing else pytest.skip)(
-            "needs Debian's chromium, chromium-driver and python3-selenium")
+            "needs Debian's chromium and chromium-driver, and tools/python")
     webdriver = importlib.import_module("selenium.webdriver")
     options = webdriver.ChromeOptions()
     options.binary_location = programs[0]

@@ -2,8 +2,6 @@ module martlet/interop/cli
 
 go 1.27.0
 
-toolchain go1.27.3
-
 require github.com/nats-io/natscli v0.5.0
 
 require (

@@ -2,8 +2,6 @@ module martlet/interop/exporters
 
 go 1.27.0
 
-toolchain go1.27.3
-
 require (
 	github.com/nats-io/nats-surveyor v0.9.11
 	github.com/nats-io/prometheus-nats-exporter v0.20.2

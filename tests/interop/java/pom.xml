@@ -5,11 +5,14 @@
   <groupId>martlet</groupId>
   <artifactId>interop-java</artifactId>
   <version>0</version>
+  <prerequisites>
+    <maven>3.10</maven>
+  </prerequisites>
   <dependencies>
     <dependency>
       <groupId>io.nats</groupId>
       <artifactId>jnats</artifactId>
-      <version>2.25.3</version>
+      <version>2.26.4</version>
     </dependency>
   </dependencies>
   <build>
@@ -17,7 +20,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>

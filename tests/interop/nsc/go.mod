@@ -2,8 +2,6 @@ module martlet/interop/nsc
 
 go 1.27.0
 
-toolchain go1.27.3
-
 require github.com/nats-io/nsc/v2 v2.15.0
 
 require (

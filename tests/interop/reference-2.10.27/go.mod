@@ -1,8 +1,6 @@
 module martlet/interop/reference-2.10.27
 
-go 1.26.0
-
-toolchain go1.27.3
+go 1.27.0
 
 require github.com/nats-io/nats-server/v2 v2.10.27
 
