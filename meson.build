@@ -3,15 +3,25 @@ project('martlet', 'cpp',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
   # In blocks of files a whole build takes a third of the time; -Dunity=off compiles each for itself.
-  default_options: ['cpp_std=c++20', 'warning_level=2', 'buildtype=release', 'b_ndebug=if-release',
+  default_options: ['warning_level=2', 'buildtype=release', 'b_ndebug=if-release',
                     'unity=on', 'unity_size=12'])
 
 cxx = meson.get_compiler('cpp')
-warnings = ['-Wconversion', '-Wno-missing-field-initializers']
+# Packages for a distribution must link with its libstdc++, so its older compiler has to build them.
+distribution_toolchain = get_option('distribution_toolchain')
+gcc_version = distribution_toolchain ? '>=12' : '>=16'
+if not cxx.version().version_compare(cxx.get_id() == 'clang' ? '>=22' : gcc_version)
+  error('Martlet needs GCC 16 or Clang 22, and this compiler is version @0@. See docs/install.md#from-source'.format(
+    cxx.version()))
+endif
+# Not cpp_std, because Debian 12's Meson does not know this value.
+add_project_arguments('-std=c++23', language: 'cpp')
+# Debian's Abseil includes <ciso646>, which answers with a #warning.
+warnings = ['-Wconversion', '-Wno-missing-field-initializers', '-Wno-cpp']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on'
   # Files that are compiled together see names of each other's unnamed namespaces.
   warnings += ['-Wno-subobject-linkage', '-Wshadow=local']
-  # GCC 12 sees overflows in std::string's operator+ that cannot be (GCC bug 105329), most of them here.
+  # GCC sees overflows in std::string's operator+ that cannot be (GCC bug 105329), most of them here.
   warnings += ['-Wno-array-bounds', '-Wno-stringop-overflow', '-Wno-use-after-free']
 elif get_option('unity') != 'on'
   warnings += '-Wshadow'
@@ -23,7 +33,7 @@ if cxx.get_id() == 'gcc'
     warnings += ['-Wno-maybe-uninitialized', '-Wno-stringop-overread']
   endif
 else
-  # -Wconversion as GCC means it; and std::stable_sort of libstdc++ 12 calls what that library deprecates.
+  # -Wconversion as GCC means it; and Debian's libraries use what the standard deprecates.
   warnings += ['-Wno-sign-conversion', '-Wno-deprecated-declarations']
 endif
 # Blocks include their files by absolute paths. Without these, what one clone has compiled serves any other.

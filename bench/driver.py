@@ -3,9 +3,8 @@ import pathlib
 import statistics
 import time
 from collections.abc import Callable, Iterable, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
-T = TypeVar("T")
 Figures = dict[str, float]  # of one contender in one round, by name
 
 
@@ -18,14 +17,14 @@ def cpu_seconds(processes: Iterable[Process]) -> float:
     return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)  # clock_getcpuclockid(3)
 
 
-def orders(contenders: Iterable[T], rounds: int, alternate: bool = True) -> list[list[T]]:
+def orders[T](contenders: Iterable[T], rounds: int, alternate: bool = True) -> list[list[T]]:
     """The order of each round. Every second one is reversed, so that a drift of the machine favours nobody."""
     order = list(contenders)
     return [order[::-1] if alternate and number % 2 else order for number in range(rounds)]
 
 
-def run_rounds(contenders: Sequence[T], rounds: int, measure: Callable[[T], Figures],
-               alternate: bool = True) -> list[list[Figures]]:
+def run_rounds[T](contenders: Sequence[T], rounds: int, measure: Callable[[T], Figures],
+                  alternate: bool = True) -> list[list[Figures]]:
     """Returns the rounds of each contender, in the order given. One that skips a round returns no figures."""
     runs: list[list[Figures]] = [[] for _ in contenders]
     for order in orders(enumerate(contenders), rounds, alternate):

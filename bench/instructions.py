@@ -124,7 +124,7 @@ def publish(port: int, monitor_port: int, route_port: int, scenario: Scenario, b
             connect()
 
 
-def wait_for_port(server: "subprocess.Popen[bytes]", log: pathlib.Path, purpose: str) -> int:
+def wait_for_port(server: subprocess.Popen[bytes], log: pathlib.Path, purpose: str) -> int:
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while server.poll() is None and time.monotonic() < deadline:
         if found := re.search(purpose + r" on \S+:(\d+)\n", log.read_text()):

@@ -1,6 +1,6 @@
 """What tests written with pytest share: first of all a fixture that starts servers.
 
-    python3 -m pytest tests/integration/test_logs.py --server build/martlet-server [-k WORD]
+    tools/python -m pytest tests/integration/test_logs.py --server build/martlet-server [-k WORD]
 
 tools/test reads the lines that follow pytest's own report; integration/README.md explains them.
 """

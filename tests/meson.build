@@ -1,19 +1,10 @@
 gtest_dep = declare_dependency(dependencies: dependency('gtest', main: true, include_type: 'system'),
   include_directories: 'support')
 gmock_dep = dependency('gmock', include_type: 'system')
-pymod = import('python')
-# Debian's packages are its own interpreter's alone, and that may not be the first on PATH.
-python3 = pymod.find_installation('/usr/bin/python3', modules: ['cryptography', 'pytest'], required: false)
-if not python3.found()
-  python3 = pymod.find_installation('python3', modules: ['cryptography', 'pytest'], required: false)
-endif
-if not python3.found()
-  python3 = pymod.find_installation('python3')
-  warning('Some tests will fail: python3 has no pytest or no cryptography')
-endif
+python3 = find_program('../tools/python')
 
 # New tests are written with pytest and the fixtures of conftest.py.
-# pytest 7 looks for that file only beside the first path, so one without tests comes before our options.
+# pytest looks for that file only beside the first path, so one without tests comes before our options.
 pytest = ['-m', 'pytest', '-q', files('server_process.py'), '--server', martlet_server]
 sanitizer = get_option('b_sanitize')
 # What a backend has to do with a test shows without threads.

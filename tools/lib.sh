@@ -9,29 +9,19 @@ ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 LIBRARY_PACKAGES=(libabsl-dev libbenchmark-dev libboost-context-dev libcli11-dev libcrypt-dev libgmock-dev libgtest-dev
   libisal-dev libcurl4-openssl-dev libmimalloc-dev libmnl-dev libsnappy-dev libsodium-dev libssl-dev liburing-dev
   rapidjson-dev zlib1g-dev)
-BUILD_PACKAGES=(ca-certificates ccache curl g++ meson ninja-build pkg-config python3 python3-cryptography python3-pytest
-  "${LIBRARY_PACKAGES[@]}")
+BUILD_PACKAGES=(ca-certificates ccache curl g++ meson ninja-build pkg-config python3 "${LIBRARY_PACKAGES[@]}")
 BUILD_COMMANDS=(c++ meson ninja pkg-config python3)
 # The libraries on any distribution: modules of pkg-config, or headers where some distributions have no module.
 BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail/fcontext.hpp CLI11 crypt.h libisal
   'libcurl >= 7.75' libmnl libsodium 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
+# With MARTLET_TOOLCHAIN=distribution, the older compilers of Debian and Ubuntu will do (docs/install.md).
+TOOLCHAIN_OPTIONS=()
+[ "${MARTLET_TOOLCHAIN:-}" != distribution ] || TOOLCHAIN_OPTIONS=(-Ddistribution_toolchain=true)
+
 # shellcheck source=tools/rust.sh
 . "$ROOT/tools/rust.sh"
-
-# python_for_tests: the python3 that has pytest and cryptography. Debian's packages are its own interpreter's
-# alone, and that may not be the first on PATH.
-python_for_tests() {
-  local python
-  for python in /usr/bin/python3 python3; do
-    if "$python" -c 'import cryptography, pytest' 2>/dev/null; then
-      echo "$python"
-      return
-    fi
-  done
-  echo python3
-}
 
 # What one clone has compiled serves the next one, wherever it lies. Precompiled headers need the last two.
 export CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=$ROOT CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1
@@ -97,6 +87,19 @@ need_commands() {
 Please install them."
 }
 
+# need_venv FOLDER REQUIREMENTS: a virtual environment of the project's Python with exactly those packages.
+need_venv() (
+  python=python$(<"$ROOT/.python-version")
+  mkdir -p "$1"
+  exec 9>"$1.lock" # test programs start side by side
+  flock 9
+  cmp -s "$2" "$1/installed.txt" && return
+  need_commands "$python"
+  "$python" -m venv --clear "$1"
+  "$1/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$2" >&2
+  cp "$2" "$1/installed.txt"
+)
+
 # missing_libraries NAME...: prints those that are not installed, one on each line.
 missing_libraries() {
   local name
@@ -129,7 +132,7 @@ configure_release() {
   shift
   [ -f "$ROOT/$folder/build.ninja" ] && return
   log=$(mktemp)
-  if ! meson setup "$ROOT/$folder" "$ROOT" --buildtype=release "$@" >"$log" 2>&1; then
+  if ! meson setup "$ROOT/$folder" "$ROOT" --buildtype=release "${TOOLCHAIN_OPTIONS[@]}" "$@" >"$log" 2>&1; then
     tail -n 30 "$log" >&2
     rm -f "$log"
     die "meson setup failed"

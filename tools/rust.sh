@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Finds or installs the Rust tools that replication needs. A part of lib.sh.
 
-RUST_MINOR=85 # the oldest version that will do is 1.RUST_MINOR
+RUST_MINOR=100 # the oldest version that will do is 1.RUST_MINOR
+[ "${MARTLET_TOOLCHAIN:-}" != distribution ] || RUST_MINOR=85
 RUST_MANIFEST=$ROOT/src/raft/rust/Cargo.toml
 # Where packages put cargo and rustc. Ubuntu's newer versions are beside the default one, and not on PATH.
 RUST_FOLDERS='/usr/bin /usr/lib/rust-*/bin'

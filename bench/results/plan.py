@@ -98,8 +98,8 @@ COMPARISONS = [
 ]
 
 BOTH = "--server martlet-server --server nats-server"
-PYTHON = "/usr/bin/python3"  # has Debian's cryptography and pytest
-PRODUCTION = "bench/streams/stream_production.py --server martlet-server --martlet martlet --rounds {count}"
+PYTHON = "tools/python"  # has cryptography and pytest
+PRODUCTION = PYTHON + " bench/streams/stream_production.py --server martlet-server --martlet martlet --rounds {count}"
 DELIVERY = "publish to delivery at 500 a second: "
 REPORTS = [
     Report("Three replicas with TLS", "Messages have 1 KiB, and the clients are on a follower.", PRODUCTION,

@@ -36,7 +36,8 @@ def prepare(folder: pathlib.Path, build: pathlib.Path) -> None:
     if not reference:
         raise FileNotFoundError("nats-server is missing: run tools/install-interop")
     for target in (build / "martlet-server", build / "martlet", build / "bench/floor-relay",
-                   build / "bench/work-queue-load", build / "bench/mqtt-load", ROOT / "bench", ROOT / "tests"):
+                   build / "bench/work-queue-load", build / "bench/mqtt-load", ROOT / "bench", ROOT / "tests",
+                   ROOT / "tools"):
         (folder / target.name).symlink_to(target.resolve(strict=True))
     (folder / "nats-server").symlink_to(reference)
     (folder / "always.conf").write_text('jetstream { store_dir: "store-a", sync_interval: always }\n')

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs a command with ext4 on an emulated network volume, which is mounted at DIRECTORY.
 
     ninja -C build bench/slow-device

@@ -1,7 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three replicas with TLS and messages of 1 KiB: the time from publish to delivery, and publishers that wait for acks.
 
-    bench/streams/stream_production.py [--server build/martlet-server] [--martlet build/martlet] [--slow-disks]
+    tools/python bench/streams/stream_production.py [--server PROGRAM] [--martlet PROGRAM] [--slow-disks]
 
 The clients are on a follower, as two of three are. With --slow-disks each server has an emulated network volume
 (slow_disk.py), which needs root. A cell is the median of the rounds, each with new servers.

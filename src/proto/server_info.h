@@ -20,7 +20,7 @@ struct ServerInfo {
   std::string version = kReferenceVersion;  // always
   int proto = kProtocol;                    // always
   std::string git_commit;
-  std::string go = "c++20";  // always; the language in which the server is written
+  std::string go = "c++23";  // always; the language in which the server is written
   std::string host;          // always
   int port = 0;              // always
   bool headers = true;       // always

@@ -1,5 +1,6 @@
 replication = get_option('replication')
-cargo = find_program('cargo', version: '>=1.85', required: replication)
+cargo_version = distribution_toolchain ? '1.85' : '1.100'
+cargo = find_program('cargo', version: '>=' + cargo_version, required: replication)
 # Without it, a crate would run a protoc that it brings along. The crate takes no other major version.
 protoc = find_program('protoc', version: ['>=3.1', '<4'], required: replication)
 has_replication = cargo.found() and protoc.found()
@@ -8,7 +9,8 @@ if has_replication
     check: replication.enabled()).returncode() == 0
 endif
 if replication.auto() and not has_replication
-  warning('Streams cannot be replicated: that needs cargo 1.85, protoc 3 and the crates of src/raft/rust')
+  warning('Streams cannot be replicated: that needs cargo @0@, protoc 3 and the crates of src/raft/rust'.format(
+    cargo_version))
 endif
 
 if has_replication

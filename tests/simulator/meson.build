@@ -5,7 +5,7 @@ if not cxx.compiles('''#include <absl/hash/hash.h>
     #error
     #endif
     const void* const absl::hash_internal::MixingHashState::kSeed = &kSeed;''',
-    args: ['-O2', '-std=c++20'], dependencies: absl_map_dep, name: 'what the simulator replaces')
+    args: ['-O2', '-std=c++23'], dependencies: absl_map_dep, name: 'what the simulator replaces')
   test('simulator', python3, suite: ['integration', 'always'],
     args: [skipped_without, '-U_FORTIFY_SOURCE and an Abseil with MixingHashState::kSeed'])
   subdir_done()

@@ -28,7 +28,7 @@ def compile_flags(build):
     """With the include paths of all our sources."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as text:
         words = (word for entry in json.load(text) for word in shlex.split(entry["command"]))
-        return ["-std=c++20", *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
+        return ["-std=c++23", *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
 
 
 def compile_alone(command, build, known, header):

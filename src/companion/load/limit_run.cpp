@@ -24,7 +24,7 @@ namespace martlet::load {
 namespace {
 
 constexpr std::string_view kInfo =
-    R"(INFO {"server_id":"sink","server_name":"sink","version":"0.0.0","proto":1,"go":"c++20",)"
+    R"(INFO {"server_id":"sink","server_name":"sink","version":"0.0.0","proto":1,"go":"c++23",)"
     R"("host":"127.0.0.1","port":0,"headers":true,"max_payload":1073741824})"
     "\r\n";
 constexpr size_t kReadBytes = size_t{1} << 20;

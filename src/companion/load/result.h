@@ -53,7 +53,7 @@ struct Faults {
 struct ServerSettings {
   std::string name;
   std::string version;
-  std::string language;  // "go1.24.3", "c++20"
+  std::string language;  // "go1.24.3", "c++23"
   std::string url;
   int pid = 0;  // 0: not on this machine, or not found
 };

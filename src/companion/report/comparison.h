@@ -20,7 +20,7 @@ struct ComparedServer {
   std::string url;       // empty where it was started
   std::string name;      // what it calls itself: server_name or the like; may be empty
   std::string version;   // "2.11.4"
-  std::string language;  // "go1.24.3", "c++20"
+  std::string language;  // "go1.24.3", "c++23"
   unsigned shards = 0;   // 0: it is no Martlet, or could not be observed
 
   /// ", 4 shards", or an empty text.

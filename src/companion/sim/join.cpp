@@ -16,7 +16,7 @@ cluster::Settings DefaultSettings(int server) {
   own.server_id = "N" + std::to_string(server);
   own.server_name = "s" + std::to_string(server);
   own.version = "2.15.1";
-  own.go = "c++20";
+  own.go = "c++23";
   own.name = "C1";
   own.host = AddressOf(server);
   own.port = kPort;

@@ -101,7 +101,7 @@ Scenario MakeScenario(base::Random& random, int servers) {
     Settings own;
     own.server_name = "s" + std::to_string(i);
     own.version = "2.15.1";
-    own.go = "c++20";
+    own.go = "c++23";
     own.host = OneIn(random, 4) ? "0.0.0.0" : AddressOf(i);
     own.port = kPort;
     own.own_ips = {AddressOf(i)};

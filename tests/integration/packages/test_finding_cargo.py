@@ -7,7 +7,7 @@ import pytest
 
 LIBRARY = pathlib.Path(__file__).resolve().parents[3] / "tools/lib.sh"
 SYSTEM = """
-set -euo pipefail; . "$0"
+set -euo pipefail; MARTLET_TOOLCHAIN=distribution; . "$0"
 RUST_FOLDERS="$PWD/packaged-*" PATH=$PWD/first:$PATH
 add_cargo() { mkdir "$1"
   printf '#!/bin/sh\\n[ $1 = fetch ] || echo cargo %s\\n' "$2" >"$1/cargo"; chmod +x "$1/cargo"; }
@@ -33,3 +33,9 @@ def test_it_finds_a_newer_one_or_says_how(tmp_path, on_path, state, expected):
     script = f"{SYSTEM}add_cargo first {on_path}; {state}; if find_rust; then cargo --version; else rust_needs; fi"
     output = subprocess.check_output(["bash", "-c", script, LIBRARY], cwd=tmp_path, text=True)
     assert output.strip().endswith(expected) and ("installs" in output) == ("installs" in expected)
+
+
+@pytest.mark.parametrize(("version", "accepted"), [("1.99.0", False), ("1.100.0", True)])
+def test_a_build_from_source_needs_rust_1_100(version, accepted):
+    script = f'. "$0"; cargo() {{ echo cargo {version}; }}; is_recent_cargo cargo'
+    assert (subprocess.run(["bash", "-c", script, LIBRARY], check=False).returncode == 0) == accepted

@@ -78,8 +78,8 @@ def check_serves(root, server, companion):
             seed = [] if port == ports[0] else ["--routes=nats://user:password@127.0.0.1:6301"]
             root.start(server, "-p", str(port), "--cluster_name", "NATS", "--cluster", f"nats://0.0.0.0:{port + 2000}",
                        "--http_port", str(port + 4000), *seed, user=NOBODY)
-        for pair in itertools.permutations(ports, 2):
-            check_pub_sub(*pair)
+        for two_ports in itertools.permutations(ports, 2):
+            check_pub_sub(*two_ports)
 
 
 def test_lintian_reports_no_error(built):
@@ -130,7 +130,9 @@ def test_tarball_finds_the_authorities_of_other_distributions(root, built, serve
 def test_meson_install_outlives_its_clone(root, built, tmp_path):
     clone = tmp_path / "clone"
     run("git", "clone", "--depth=1", ROOT.as_uri(), clone)
-    run("bash", "-ec", ". tools/lib.sh; meson setup build -Dtests=false -Dbenchmarks=false; ninja -C build", cwd=clone)
+    # With Debian's compiler, because the root has Debian's libstdc++.
+    run("bash", "-ec", ". tools/lib.sh; CXX='ccache /usr/bin/g++' meson setup build -Dtests=false -Dbenchmarks=false "
+        "-Ddistribution_toolchain=true; ninja -C build", cwd=clone)
     config = root.path("/usr/local" + CONFIG)
     run("meson", "install", "-C", clone / "build", "--destdir", root.folder)
     assert "store_dir" in config.read_text()

@@ -87,7 +87,7 @@ def test_run_without_apt(tmp_path):
     modules = output("pkg-config", "--variable=pc_path", "pkg-config").strip().split(":")
 
     def run_without(pattern, folder):
-        environment = {"PATH": programs, "HOME": tmp_path,
+        environment = {"PATH": programs, "HOME": tmp_path, "MARTLET_TOOLCHAIN": "distribution",
                        "PKG_CONFIG_LIBDIR": link_files(modules, tmp_path / folder, pattern)}
         return subprocess.run([tree / "tools/run", "-p", "5222"], env=environment, capture_output=True, text=True,
                               timeout=300, check=False)

@@ -27,7 +27,7 @@ def configure():
         run(ROOT / "tools/packaging/make-sysroot", SYSROOT)
     if not (BUILD / "build.ninja").exists():
         with_tools("meson", "setup", BUILD, "--cross-file", SYSROOT / "cross.ini", "-Dreplication=enabled",
-                    "-Dbenchmarks=false")
+                   "-Ddistribution_toolchain=true", "-Dbenchmarks=false")
 
 
 def build(*programs):

@@ -1,4 +1,4 @@
-"""The README's commands in a fresh Debian 13, and a release build with Clang."""
+"""tools/run with the compilers of a fresh Debian 13, and a release build with Clang."""
 import shutil
 import sys
 
@@ -23,13 +23,13 @@ def test_debian_13(tmp_path):
     root.trust_as_the_host_does()
     run("git", "clone", "--depth=1", ROOT.as_uri(), root.path("/srv/martlet"))
     with root.booted():
-        check_demo(root.run("/srv/martlet/tools/run", "demo", seconds=3600).stdout)
+        command = ["env", "MARTLET_TOOLCHAIN=distribution", "/srv/martlet/tools/run"]
+        check_demo(root.run(*command, "demo", seconds=3600).stdout)
         with private_network():
-            root.start("/srv/martlet/tools/run", "-js")
+            root.start(*command, "-js")
             check_pub_sub(4222, 4222)
             fill_stream()
             check_stream()
-        root.run("/srv/martlet/tools/test", seconds=3600)
     shutil.rmtree(tmp_path)
 
 

@@ -15,6 +15,6 @@ def test_no_difference(programs, tmp_path):
     if not all(map(shutil.which, programs)):
         (pytest.fail if server_process.STRICT else pytest.skip)("needs g++-aarch64-linux-gnu and qemu-user")
     compiler, *emulator = programs
-    subprocess.run([compiler, "-std=c++20", "-O3", "-Wall", "-Wconversion", "-Werror", "-static",
+    subprocess.run([compiler, "-std=c++23", "-O3", "-Wall", "-Wconversion", "-Werror", "-static",
                     "-I", HERE.parents[2] / "src", HERE / "vector_paths.cpp", "-o", tmp_path / "compare"], check=True)
     assert subprocess.check_output([*emulator, tmp_path / "compare"]) == b"none\n"

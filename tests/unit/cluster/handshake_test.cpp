@@ -53,7 +53,7 @@ TEST(Handshake, DialsAPlainPeer) {
                              "[INF] #1 - Route connection created"}));
   EXPECT_EQ(b.last_sent(),
             "INFO {\"server_id\":\"ID_A\",\"server_name\":\"A\",\"version\":\"2.15.1\",\"proto\":3,"
-            "\"go\":\"c++20\",\"host\":\"127.0.0.1\",\"port\":21101,\"headers\":true,"
+            "\"go\":\"c++23\",\"host\":\"127.0.0.1\",\"port\":21101,\"headers\":true,"
             "\"max_payload\":1048576,\"cluster\":\"C1\",\"connect_urls\":[\"127.0.0.1:21001\"],"
             "\"compression\":\"off\",\"lnoc\":true,\"lnocu\":true,\"ln\":true,"
             "\"martlet_checks\":1,\"martlet_configured\":true,"

@@ -144,7 +144,7 @@ Settings Plain() {
   settings.server_id = "ID_A";
   settings.server_name = "A";
   settings.version = "2.15.1";
-  settings.go = "c++20";
+  settings.go = "c++23";
   settings.max_payload = 1048576;
   settings.name = "C1";
   settings.host = "127.0.0.1";

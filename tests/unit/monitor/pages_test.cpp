@@ -37,7 +37,7 @@ TEST(Varz, HasTheReferencesMembersInItsOrder) {
   "server_name": "name",
   "version": "2.15.4",
   "proto": 1,
-  "go": "c++20",
+  "go": "c++23",
   "host": "127.0.0.1",
   "port": 4222,
   "max_connections": 65536,

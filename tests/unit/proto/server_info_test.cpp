@@ -29,7 +29,7 @@ TEST(WriteInfo, SmallestInfoReadsLikeTheReferences) {
   info.client_ip = "127.0.0.1";
   EXPECT_EQ(Text(info),
             R"(INFO {"server_id":"NID","server_name":"name","version":"2.15.4","proto":1,)"
-            R"("go":"c++20","host":"127.0.0.1","port":4222,"headers":true,"max_payload":1048576,)"
+            R"("go":"c++23","host":"127.0.0.1","port":4222,"headers":true,"max_payload":1048576,)"
             R"("client_id":18,"client_ip":"127.0.0.1","api_lvl":5,"xkey":"XKEY",)"
             R"("impl":"martlet/)" +
                 std::string(kVersion) + "\"} \r\n");

@@ -31,11 +31,7 @@ pub struct Core {
 /// # Safety
 /// A pointer with a count above 0 must name so many values.
 unsafe fn borrow<'a, T>(values: *const T, count: usize) -> &'a [T] {
-    if count == 0 {
-        &[]
-    } else {
-        std::slice::from_raw_parts(values, count)
-    }
+    if count == 0 { &[] } else { unsafe { std::slice::from_raw_parts(values, count) } }
 }
 
 unsafe fn start(settings: &Settings, command: &Command) -> Result<Raft<LogView>, Failure> {
@@ -65,8 +61,8 @@ unsafe fn start(settings: &Settings, command: &Command) -> Result<Raft<LogView>,
             ..HardState::default()
         },
         conf_state: ConfState {
-            voters: borrow(settings.voters, settings.voter_count).to_vec(),
-            learners: borrow(settings.learners, settings.learner_count).to_vec(),
+            voters: unsafe { borrow(settings.voters, settings.voter_count) }.to_vec(),
+            learners: unsafe { borrow(settings.learners, settings.learner_count) }.to_vec(),
             ..ConfState::default()
         },
     };
@@ -100,8 +96,8 @@ unsafe fn act(raft: &mut Raft<LogView>, command: &Command) -> Result<(), Failure
     let id = raft.id;
     let message = match command.action {
         Action::Step => {
-            let message = &*command.message;
-            message.to_raft(borrow(command.entries, message.count as usize))?
+            let message = unsafe { &*command.message };
+            message.to_raft(unsafe { borrow(command.entries, message.count as usize) })?
         }
         Action::Propose => with_entry(MessageType::MsgPropose, id, Entry::default()),
         Action::ProposeChange => {
@@ -157,14 +153,14 @@ fn adjust(raft: &mut Raft<LogView>, command: &Command) -> Result<(), Failure> {
 impl Core {
     unsafe fn run(&mut self, command: &Command, outcome: &mut Outcome) -> Result<(), Failure> {
         if let Action::Start = command.action {
-            self.raft = Some(start(&*command.settings, command)?);
+            self.raft = Some(unsafe { start(&*command.settings, command) }?);
         }
         let raft = self.raft.as_mut().ok_or("it is not running")?;
         raft.mut_store().set_bounds(command.base, command.last);
         if command.applied > raft.raft_log.applied {
             raft.commit_apply(command.applied);
         }
-        act(raft, command)?;
+        unsafe { act(raft, command) }?;
 
         // The caller adds these to its log before the next call.
         let added = raft.raft_log.unstable_entries();
@@ -219,7 +215,7 @@ fn text_of(panic: &(dyn Any + Send)) -> String {
     text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("a panic").to_owned()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub extern "C" fn MartletRaftNew() -> *mut Core {
     // A panic is reported through the outcome, and not on standard error.
     static QUIET: Once = Once::new();
@@ -229,24 +225,25 @@ pub extern "C" fn MartletRaftNew() -> *mut Core {
 
 /// # Safety
 /// `core` is from `MartletRaftNew`, and is not used again.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn MartletRaftFree(core: *mut Core) {
-    let _ = panic::catch_unwind(AssertUnwindSafe(|| drop(Box::from_raw(core))));
+    let _ = panic::catch_unwind(AssertUnwindSafe(|| drop(unsafe { Box::from_raw(core) })));
 }
 
 /// # Safety
 /// The pointers in `command` that its action uses are valid.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn MartletRaftRun(
     core: &mut Core,
     command: &Command,
     outcome: &mut Outcome,
 ) -> bool {
-    core.failure = match panic::catch_unwind(AssertUnwindSafe(|| core.run(command, outcome))) {
-        Ok(Ok(())) => return true,
-        Ok(Err(error)) => error.to_string(),
-        Err(panic) => text_of(&*panic),
-    };
+    core.failure =
+        match panic::catch_unwind(AssertUnwindSafe(|| unsafe { core.run(command, outcome) })) {
+            Ok(Ok(())) => return true,
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => text_of(&*panic),
+        };
     core.raft = None;
     (outcome.failure, outcome.failure_bytes) = (core.failure.as_ptr(), core.failure.len());
     false

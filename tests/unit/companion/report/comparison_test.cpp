@@ -85,7 +85,7 @@ TEST(FillFigures, TellsAServerFromItselfInFewTries) {
 TEST(ComparisonText, PutsMediansAndVerdictsSideBySide) {
   const std::string text = ComparisonText(SampleComparison(), false);
   EXPECT_THAT(text, HasSubstr("a  nats-server 2.11.4 (go1.24.3): nats-server -p 4222\n"
-                              "b  martlet 0.1.0 (c++20): nats://127.0.0.1:5222\n"));
+                              "b  martlet 0.1.0 (c++23): nats://127.0.0.1:5222\n"));
   EXPECT_THAT(text, HasSubstr("\n1:1, 128 B, 7 rounds, 1 repeated\n"));
   EXPECT_THAT(text, HasSubstr("faster by 3.1x ("));
   EXPECT_THAT(text, HasSubstr("no difference seen ("));

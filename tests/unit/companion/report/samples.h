@@ -106,7 +106,7 @@ inline Comparison SampleComparison() {
   Comparison comparison;
   comparison.provenance = SampleProvenance();
   comparison.servers = {{"a", "nats-server -p 4222", "", "nats-server", "2.11.4", "go1.24.3"},
-                        {"b", "", "nats://127.0.0.1:5222", "martlet", "0.1.0", "c++20"}};
+                        {"b", "", "nats://127.0.0.1:5222", "martlet", "0.1.0", "c++23"}};
   comparison.seed = 42;
   comparison.seconds = 321.5;
   const auto figure = [](std::string id, std::string label, std::string unit, bool up, double a,
