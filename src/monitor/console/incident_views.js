@@ -67,16 +67,16 @@ export function hourView({ diagz: { history = { points: [], diagnoses: [] } } })
   if (history.points.length === 0) return [wideCard("Rates", note("The first figures come a few seconds after the start.")), problems, explanation];
   const points = history.points.map((point) => ({ ...point, seconds: -point.ago }));
   const span = [300, 900, 1800].find((one) => one >= points[0].ago) ?? HOUR_SECONDS;
-  /** @type {(title: string, lines: Record<string, string>, unit: number, text: (value: number) => string, step?: number) => Element} */
-  const chartOf = (title, lines, unit, text, step) => card(title, ...chart(points,
+  /** @type {(title: string, lines: Record<string, string>, unit: number, text: (value: number) => string, step?: number, least?: number) => Element} */
+  const chartOf = (title, lines, unit, text, step, least) => card(title, ...chart(points,
     Object.entries(lines).map(([name, field]) => ({ name, value: (point) => (/** @type {Record<string, number>} */ (point)[field] ?? NaN) / unit })),
-    text, { span, step }));
+    text, { span, step, least }));
   return [
     problems,
     chartOf("Messages a second", { received: "received", sent: "sent" }, 1, format.count),
     chartOf("Time inside the server", { median: "p50_ns", p99: "p99_ns" }, 1e9, format.duration),
     chartOf("Time for a sync of the disk", { median: "sync_p50_ns", p99: "sync_p99_ns" }, 1e9, format.duration),
-    chartOf("CPU", { used: "cpu_us" }, 1e6, format.percent),
+    chartOf("CPU", { used: "cpu_us" }, 1e6, format.percent, undefined, 0.02),
     chartOf("Memory and files", { memory: "memory", files: "storage" }, 1, format.bytes, 1024),
     explanation,
   ];
