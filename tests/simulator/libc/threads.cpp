@@ -114,6 +114,12 @@ WRAP(pthread_cond_clockwait, int, pthread_cond_t* condition, pthread_mutex_t* mu
   return AwaitCondition(condition, mutex, ToTime(*deadline) - ClockOffset(clock));
 }
 
+// A libstdc++ that was built for an old glibc waits with this call.
+WRAP(pthread_cond_timedwait, int, pthread_cond_t* condition, pthread_mutex_t* mutex,
+     const timespec* deadline) {
+  return AwaitCondition(condition, mutex, ToTime(*deadline) - ClockOffset(CLOCK_REALTIME));
+}
+
 WRAP(pthread_cond_signal, int, pthread_cond_t* condition) {
   Wake(condition, 1);
   return 0;
