@@ -4,6 +4,7 @@
   deadline.py SECONDS COMMAND...     the exit status is the command's, or 124 after the deadline
 """
 import contextlib
+import ctypes
 import os
 import pathlib
 import select
@@ -20,6 +21,15 @@ TIMED_OUT = 124  # as timeout(1)
 STACKS_SECONDS = 60  # for all processes of a command
 DEBUGGER_SECONDS = 15  # for one of them
 ABORT_SECONDS = 2
+SYS_PIDFD_OPEN = 434  # on all architectures
+
+
+def open_pidfd(pid: int) -> int:
+    """A Python that was built with old kernel headers, such as conda-forge's, has no os.pidfd_open."""
+    descriptor: int = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return descriptor
 
 
 def read_proc(path: str) -> str:
@@ -67,7 +77,7 @@ class Command:
             words, cwd=folder, env={**environment, self._mark: "1", "PYTHONFAULTHANDLER": "1", "PYTHONUNBUFFERED": "1"},
             stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=own_session)
         self.pid = self._process.pid
-        self._pidfd = os.pidfd_open(self.pid)
+        self._pidfd = open_pidfd(self.pid)
         self.cpu_seconds = 0.0  # set by finish()
 
     def wait(self, seconds: float) -> bool:

@@ -240,6 +240,7 @@ class Forgetful:
 
     def end(self):
         subprocess.run(["fusermount3", "-u", "-z", self.where], check=False)
+        self.process.terminate()  # a mount namespace that another test has made meanwhile keeps the mount alive
         self.process.wait(PATIENCE_SECONDS)
 
 
