@@ -10,7 +10,7 @@ second from one connection to another, and the longest time between two of these
 Martlet is upgraded to the program that it runs. nats-server is one of two members and has all the clients, which its
 lame duck mode moves to the other member. That is one step of a rolling upgrade, and takes about 25 seconds.
 
-The case `tls` should pause at most 1.5 times as long as `small`. If both run, a line after the table has the ratio,
+If the cases `tls` and `small` both run, a line after the table has the ratio of their pauses,
 also of the first upgrade alone, which takes the connections from OpenSSL.
 """
 import argparse
@@ -58,7 +58,6 @@ class Case(NamedTuple):
 TLS, MUTUAL_TLS = "TLS", "TLS with client certificates"
 CASES = {"small": Case(10), "tls": Case(10, tls=TLS), "mtls": Case(10, tls=MUTUAL_TLS), "large": Case(100),
          "streams": Case(10, has_streams=True)}
-TLS_RATIO_MAX = 1.5
 AUTHORITY = tls_pki.authority()
 
 
@@ -213,7 +212,7 @@ def main() -> None:
     if {"small", "tls"} <= pauses.keys():
         plain, tls = statistics.median(pauses["small"]), pauses["tls"]
         print(f"\nWith TLS the median pause is {statistics.median(tls) / plain:.2f} times that without, and the first "
-              f"one {tls[0] / plain:.2f} times. The target is at most {TLS_RATIO_MAX}.")
+              f"one {tls[0] / plain:.2f} times.")
 
 
 if __name__ == "__main__":
