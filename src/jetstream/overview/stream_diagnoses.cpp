@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/refusals.h"
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
 #include "jetstream/overview/closed_accounts.h"
@@ -255,18 +256,31 @@ std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
          by_name;
 }
 
-void DiagnoseOwn(const Report& report, bool is_member, std::vector<metrics::Diagnosis>& out) {
+void DiagnoseOwn(const Report& report, const Cluster* cluster,
+                 std::vector<metrics::Diagnosis>& out) {
+  // A full disk explains the other problems, and a rescue would give up data for nothing.
+  const bool is_full = cluster != nullptr && cluster->disk().is_full();
+  const auto unless_full = [is_full](const std::string& fix) {
+    return is_full ? "Free space on the disk first. The server then catches up by itself." : fix;
+  };
+  if (is_full) {
+    out.push_back(
+        {"disk_space", Severity::kWarning,
+         "The disk of store_dir is nearly full, so this server's replicas will fall behind.",
+         std::string(base::TextsOf(base::Refusal::kDiskFull).fix)});
+  }
   if (!report.meta_error.empty()) {
-    out.push_back({"meta_group", Severity::kError, report.meta_error + ".",
-                   "If this lasts, check the disk, and that a majority of the servers is running "
-                   "and connected. If all are up and most have lost their record of the cluster, "
-                   "send $JS.API.META.RESCUE in the system account, which gives up the changes "
-                   "that only those servers knew."});
+    out.push_back(
+        {"meta_group", Severity::kError, report.meta_error + ".",
+         unless_full("If this lasts, check the disk, and that a majority of the servers is running "
+                     "and connected. If all are up and most have lost their record of the cluster, "
+                     "send $JS.API.META.RESCUE in the system account, which gives up the changes "
+                     "that only those servers knew.")});
   }
   for (size_t i = 0; i < std::min(report.offline.size(), kNamedMax); ++i) {
     const OfflineStream& stream = report.offline[i];
-    out.push_back(
-        {"stream", Severity::kError, stream.Describe() + ".", FixOfOffline(stream, is_member)});
+    out.push_back({"stream", Severity::kError, stream.Describe() + ".",
+                   unless_full(FixOfOffline(stream, cluster != nullptr))});
   }
   if (report.offline.size() > kNamedMax) {
     out.push_back({"stream", Severity::kError, "More streams are not healthy.",
@@ -357,7 +371,7 @@ std::vector<std::string> AnswerOverview(Context& asker, uint64_t rows_max,
 }
 
 void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
-  DiagnoseOwn(report, asker.engine.cluster != nullptr, report.diagnoses);
+  DiagnoseOwn(report, asker.engine.cluster, report.diagnoses);
   if (request.storage) report.storage = DescribeStorage(asker.engine);
   DiagnoseClosedAccounts(asker.engine, report.diagnoses);
   DiagnoseSyncs(asker.engine, report.diagnoses);

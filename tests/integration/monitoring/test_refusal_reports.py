@@ -79,6 +79,31 @@ def test_a_full_disk_is_told_from_max_file(server, server_command, tmp_path):
     assert not diagnoses(one, "max_file")
 
 
+def test_a_follower_reports_its_full_disk_and_advises_no_rescue(server_command):
+    script = 'mkdir -p "$STORE" && mount -t tmpfs -o size=128m none "$STORE" && exec "$@"'
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("mounting needs root")
+    cluster = start_cluster(["unshare", "--mount", "sh", "-c", script, "-", *server_command],
+                            env={"STORE": "{dir}/store"})
+    try:
+        cluster.app.add_stream("S")
+        follower = cluster.followers("S")[0]
+        filler = pathlib.Path(f"/proc/{follower.process.pid}/root{follower.store}/filler")
+        with pytest.raises(OSError, match="No space"):
+            filler.write_bytes(bytes(128 << 20))
+        assert "Enlarge" in wait_for_diagnosis(follower, "disk_space")["fix"]
+        for _ in range(20):
+            cluster.app.put("S.a", BODY * 8)
+        wait_for_diagnosis(follower, "meta_group", "no space left")
+        assert "RESCUE" not in follower.get("/diagz").body
+        assert not any(diagnoses(one, "disk_space") for one in cluster.others(follower))
+        filler.unlink()
+        wait_for(lambda: not diagnoses(follower, "disk_space"), "the diagnosis ends")
+        cluster.wait_until_healthy()
+    finally:
+        cluster.stop()
+
+
 def test_a_mirror_that_cannot_store_is_reported(server):
     one = server(config=config())
     with contextlib.closing(RoamingClient([one])) as app:
