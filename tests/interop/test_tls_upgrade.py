@@ -10,12 +10,12 @@ import tls_peers
 from harness import PATIENCE_SECONDS, expect_delivery, free_port, wait_for
 from login_stage import Login
 from roaming import Program
-from tls_pki import Cert, authority, bundle, pair
+from tls_pki import bundle, pair, strict_authority, strict_leaf
 from tls_secrets import check_all_changed, upgrade_and_ask_for_new_keys
 from upgrades import upgrade
 
 ECHO = pathlib.Path(__file__).resolve().parent / "echo"
-AUTHORITY = authority()
+AUTHORITY = strict_authority()
 
 
 @pytest.fixture
@@ -26,7 +26,7 @@ def profile():
 
 @pytest.mark.parametrize("name", ["go", "python", "node", "chromium"])
 def test_it_goes_on(server, built_client, request, profile, name):
-    web_port, tls = free_port(), f"tls {{{pair(Cert(AUTHORITY))}, timeout: {PATIENCE_SECONDS}}}"
+    web_port, tls = free_port(), f"tls {{{pair(strict_leaf(AUTHORITY))}, timeout: {PATIENCE_SECONDS}}}"
     one = server("-m", "-1", own_binary=True, config=f"""{tls}
                  websocket {{listen: "127.0.0.1:{web_port}", compression: true, {tls}}}""")
     url, ca, env = f"tls://localhost:{one.port}", bundle(AUTHORITY), dict(os.environ)

@@ -63,14 +63,18 @@ def certificate_of(name, keys):
     issuer, _, extension = CERTIFICATES[name]
     begin = datetime.datetime(2020, 1, 1) if name == "expired" else datetime.datetime.now(datetime.timezone.utc)
     public = keys[name].public_key()
-    return (x509.CertificateBuilder().subject_name(subject_of(name)).issuer_name(subject_of(issuer))
-            .public_key(public).serial_number(x509.random_serial_number())
-            .not_valid_before(begin).not_valid_after(begin + datetime.timedelta(days=366))
-            .add_extension(extension, critical=extension is AUTHORITY)
-            .add_extension(x509.SubjectKeyIdentifier.from_public_key(public), critical=False)
-            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(keys[issuer].public_key()),
-                           critical=False)
-            .sign(keys[issuer], hashes.SHA256()))
+    builder = (x509.CertificateBuilder().subject_name(subject_of(name)).issuer_name(subject_of(issuer))
+               .public_key(public).serial_number(x509.random_serial_number())
+               .not_valid_before(begin).not_valid_after(begin + datetime.timedelta(days=366))
+               .add_extension(extension, critical=extension is AUTHORITY)
+               .add_extension(x509.SubjectKeyIdentifier.from_public_key(public), critical=False)
+               .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(keys[issuer].public_key()),
+                              critical=False))
+    if extension is AUTHORITY:  # Python's default context demands it
+        builder = builder.add_extension(x509.KeyUsage(
+            digital_signature=True, content_commitment=False, key_encipherment=False, data_encipherment=False,
+            key_agreement=False, key_cert_sign=True, crl_sign=True, encipher_only=False, decipher_only=False), True)
+    return builder.sign(keys[issuer], hashes.SHA256())
 
 
 def make_certificates():

@@ -6,10 +6,10 @@ from harness import PATIENCE_SECONDS, free_port, wait_for
 from leaf_nodes import Node
 from replicated import Cluster, accounts
 from roaming_client import RoamingClient
-from tls_pki import Cert, authority, pair, trusting
+from tls_pki import pair, strict_authority, strict_leaf, trusting
 
-AUTHORITY = authority()
-TLS_BLOCK = f"tls {{ {pair(Cert(AUTHORITY))}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS} }}"
+AUTHORITY = strict_authority()
+TLS_BLOCK = f"tls {{ {pair(strict_leaf(AUTHORITY))}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS} }}"
 TLS_CONTEXT = ssl.create_default_context(cadata=AUTHORITY.pem.decode())
 
 

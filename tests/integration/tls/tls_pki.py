@@ -80,6 +80,17 @@ def authority(issuer=None, *extensions, path_length=None, **options):
     return Cert(issuer, x509.BasicConstraints(True, path_length), *extensions, names=(), **options)
 
 
+def strict_authority():
+    """With what Python's default context demands. Its certificates need `strict_leaf`."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    return Cert(None, x509.SubjectKeyIdentifier.from_public_key(key.public_key()), names=(), key=key,
+                critical=(x509.BasicConstraints(True, None), key_usage("key_cert_sign", "crl_sign")))
+
+
+def strict_leaf(issuer):
+    return Cert(issuer, x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer.key.public_key()))
+
+
 def bundle(*certificates):
     return save(b"".join(one.pem for one in certificates))
 

@@ -127,11 +127,11 @@ def test_odd_interest_and_requests_cross_routes(server, seed):
 
 # Runs the new binary with a record in which one subject is invalid.
 DAMAGE = """
-import fcntl, os, sys
+import ctypes, fcntl, os, sys
 record = int(os.environ["MARTLET_HANDOVER"].split(":")[1])
-damaged = os.memfd_create("damaged", os.MFD_ALLOW_SEALING)
+damaged = ctypes.CDLL(None).memfd_create(b"damaged", 2)  # MFD_ALLOW_SEALING; not each build of Python has it
 os.write(damaged, os.pread(record, 1 << 24, 0).replace(b"bad.item", b"bad.. em"))
-fcntl.fcntl(damaged, fcntl.F_ADD_SEALS, fcntl.fcntl(record, fcntl.F_GET_SEALS))
+fcntl.fcntl(damaged, 1033, fcntl.fcntl(record, 1034))  # F_ADD_SEALS, F_GET_SEALS
 os.dup2(damaged, record)
 os.execv(sys.argv[1], sys.argv[1:])
 """
