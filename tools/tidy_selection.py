@@ -11,6 +11,11 @@ from test_rotation import COUNT
 INCLUDE = re.compile(r'^#include ["<](.+\.h)[">]', re.MULTILINE)
 
 
+def shared_length(one: str, other: str) -> int:
+    """Of their common beginning."""
+    return next((at for at, pair in enumerate(zip(one, other + "\0", strict=False)) if pair[0] != pair[1]), len(one))
+
+
 def includer(header: str, includes: Mapping[str, Collection[str]]) -> str:
     """The nearest source file that includes it, since clang-tidy sees a header only so; else the header itself."""
     reached = [header]
@@ -19,7 +24,7 @@ def includer(header: str, includes: Mapping[str, Collection[str]]) -> str:
             name in (f"{top}/{one}" for top in ("src", "include", os.path.dirname(user)))
             or name.startswith("tests/") and user.startswith("tests/") and name.endswith("/" + one) for one in names)]
         if sources := [user for user in users if user.endswith(".cpp")]:
-            return max(sources, key=lambda source: len(os.path.commonprefix([source, header])))
+            return max(sources, key=lambda source: shared_length(source, header))
         reached += users
     return header
 

@@ -19,6 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 COMMON = os.path.join(ROOT, "src", "precompiled", "header", "common.h")
 PRECOMPILED = "common.pch"
+CLANG_FLAGS = os.environ.get("MARTLET_CLANG_FLAGS", "").split()  # from tools/tidy
 
 sys.path.append(os.path.join(ROOT, "tools"))
 from known_clean import KnownClean  # noqa: E402  (found by the line above)
@@ -28,7 +29,8 @@ def compile_flags(build):
     """With the include paths of all our sources."""
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as text:
         words = (word for entry in json.load(text) for word in shlex.split(entry["command"]))
-        return ["-std=c++23", *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
+        return ["-std=c++23", "-Wno-cpp",
+                *dict.fromkeys(word for word in words if word.startswith(("-I..", "-isystem")))]
 
 
 def compile_alone(command, build, known, header):
@@ -42,7 +44,7 @@ def compile_alone(command, build, known, header):
     key = known.key(["c++", *command[1:]], source, build, system=False)
     if key and known.has(key):
         return ""
-    done = subprocess.run(command + ["-include-pch", PRECOMPILED, "-fsyntax-only", source], cwd=build,
+    done = subprocess.run(command + [*CLANG_FLAGS, "-include-pch", PRECOMPILED, "-fsyntax-only", source], cwd=build,
                           capture_output=True, text=True, check=False)
     if key and not done.returncode:
         known.add(key)
@@ -59,10 +61,11 @@ def main():
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
     command = [options.clang, *compile_flags(options.build)]
-    subprocess.run(command + ["-fpch-instantiate-templates", "-x", "c++-header", COMMON, "-o", PRECOMPILED],
-                   cwd=options.build, check=True)
+    subprocess.run(command + [*CLANG_FLAGS, "-fpch-instantiate-templates", "-x", "c++-header", COMMON,
+                              "-o", PRECOMPILED], cwd=options.build, check=True)
     with open(COMMON, encoding="utf-8") as common:
-        known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read())
+        known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read(),
+                           *CLANG_FLAGS)
     paths = [os.path.abspath(name) for name in options.headers]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
