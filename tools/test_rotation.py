@@ -1,7 +1,9 @@
 """The part of all tests that one run takes. Together, the rotations and seeds run every program of every build."""
 import dataclasses
 import itertools
+import pathlib
 import random
+import re
 from collections.abc import Sequence
 
 from test_programs import HEAVY, PARTS, Program
@@ -15,8 +17,7 @@ DIVIDED_WITH_SANITIZER = ("transcripts",)
 ALWAYS = "always"  # the tag of programs that the release build runs in each run of CI, on all their backends
 ROTATED = "rotated"  # the tag of programs that are divided although their suite is not
 SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
-SMALL_PARTS = 8  # of the suite integration, for a sanitizer or a short run; the seed chooses one
-SHORT_SUITES = ("unit", "structure", "transcripts", "integration")  # the fuzz targets take minutes to compile
+SMALL_PARTS = 8  # of the suite integration, for a sanitizer; the seed chooses one
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,8 +41,9 @@ class Rotation:
 
     def select(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
         if self.is_short:
-            programs = [one for one in programs if one.suite in SHORT_SUITES]
-        always = [one for one in programs if ALWAYS in one.tags and not sanitized and not self.is_short]
+            listed = short_tests()
+            return on_backends([one for one in programs if short_name(one) in listed], self.backends)
+        always = [one for one in programs if ALWAYS in one.tags and not sanitized]
         others = sorted((one for one in programs if one not in always), key=lambda one: (one.suite, one.name))
         chosen = self._share(on_backends(others, Rotation(self.number).backends), sanitized)
         if self.both_backends and not sanitized:
@@ -50,18 +52,17 @@ class Rotation:
 
     def _share(self, programs: Sequence[Program], sanitized: bool) -> list[Program]:
         divided = DIVIDED_WITH_SANITIZER if sanitized else DIVIDED_IN_RELEASE
-        is_small = sanitized or self.is_short
         chosen, in_turns = [], []
         for suite, group in itertools.groupby(programs, lambda one: one.suite):
             members = list(group)
             if suite in SAMPLES:
                 chosen += random.Random(self.seed).sample(members, min(SAMPLES[suite], len(members)))
-            elif suite == "integration" and is_small:
+            elif suite == "integration" and sanitized:
                 chosen += members[self.seed % SMALL_PARTS::SMALL_PARTS]
             elif suite in divided:
                 in_turns += members
             else:
-                tag = HEAVY if is_small else ROTATED
+                tag = HEAVY if sanitized else ROTATED
                 chosen += [one for one in members if tag not in one.tags]
                 in_turns += [one for one in members if tag in one.tags]
         return chosen + in_turns[self.part::PARTS]
@@ -73,6 +74,16 @@ class Rotation:
         stems = set(map(stem, twice))
         return (on_backends([one for one in programs if stem(one) in stems], BACKENDS)
                 + [one for one in chosen if stem(one) not in stems])
+
+
+def short_tests() -> set[str]:
+    lines = pathlib.Path(__file__).with_name("short_tests.txt").read_text(encoding="utf-8").splitlines()
+    return {line for line in lines if line and not line.startswith("#")}
+
+
+def short_name(program: Program) -> str:
+    """As short_tests.txt names it."""
+    return f"{program.suite} {re.sub('[-_](io_uring|epoll)$', '', program.name)}"
 
 
 def stem(program: Program) -> tuple[str, str]:

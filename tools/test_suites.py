@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds and runs the tests, and closes with one block that counts them all.
 
-  tools/test                the optimized build on one backend, without fuzzing, with an eighth of integration
+  tools/test                five minutes with tests of each part of the product (tools/short_tests.txt)
   tools/test ci             most of integration, a third of interop and timing, one of releases, one sanitizer
   tools/test all            every stage but long, whole and --strict; run it before a release
   tools/test NAME...        a stage or a suite, whole; a suite alone runs in the release stage

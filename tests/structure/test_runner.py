@@ -18,7 +18,7 @@ from harness import wait_for
 from server_process import STRICT
 from test_programs import Outcome, Program
 from test_retries import retry_reason
-from test_rotation import ALWAYS, BACKENDS, COUNT, SAMPLES, SANITIZERS, SMALL_PARTS, Rotation
+from test_rotation import ALWAYS, BACKENDS, COUNT, SAMPLES, SANITIZERS, SMALL_PARTS, Rotation, short_name, short_tests
 from tidy_selection import select
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
@@ -222,11 +222,12 @@ def test_every_rotation_checks_that_data_is_safe(programs, number):
     assert all(one in Rotation(number).select(programs, False) for one in guards)
 
 
-def test_a_short_run_needs_the_server_and_no_fuzz_target(programs):
-    chosen = Rotation(0, is_short=True).select(programs, False)
+@pytest.mark.parametrize("number", range(len(BACKENDS)))
+def test_a_short_run_has_each_listed_program_once_and_needs_no_fuzz_target(programs, number):
+    chosen = Rotation(number, is_short=True).select(programs, False)
     targets = {target for one in chosen for target in one.targets}
-    assert {one.suite for one in chosen} == {"unit", "structure", "transcripts", "integration"}
-    assert {"martlet-server", "tests/unit/store/store_test"} <= targets
+    assert sorted(map(short_name, chosen)) == sorted(short_tests())
+    assert {"martlet-server", "martlet"} <= targets
     assert "tests/fuzz/config_replay" in {target for one in programs for target in one.targets} - targets
 
 
