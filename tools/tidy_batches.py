@@ -130,7 +130,7 @@ def flags_of(command):
     """Without compiler, input, outputs and what is there for the compiler's speed alone."""
     flags, skip = [], False
     for word in command[2 if os.path.basename(command[0]) == "ccache" else 1:]:
-        is_gcc_only = word.startswith("-mmemset-strategy=")
+        is_gcc_only = word.startswith(("-mmemset-strategy=", "-munroll-only-small-loops"))
         if not (skip or is_gcc_only) and word not in ("-MD", "-MQ", "-MF", "-o", "-c", "-include", "-fno-exceptions"):
             flags.append(word)
         skip = word in ("-MQ", "-MF", "-o", "-c", "-include")
