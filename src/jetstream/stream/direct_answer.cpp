@@ -34,7 +34,7 @@ struct DirectAnswer::LinkTurn {
 class DirectAnswer::LinkWait final : public Task {
  public:
   LinkWait(DirectAnswer answer, const std::shared_ptr<const StreamConfig>& origin)
-      : origin_(std::move(origin)), reply_(answer.reply_), answer_(std::move(answer)) {
+      : origin_(origin), reply_(answer.reply_), answer_(std::move(answer)) {
     answer_.reply_ = reply_;
     NoteUnsent();
   }
