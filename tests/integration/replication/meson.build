@@ -19,4 +19,8 @@ if is_variable('martlet_server') and has_replication
       endforeach
     endforeach
   endforeach
+  if sanitizer == 'none'
+    test('long-replica-soak', python3, args: pytest + ['-s', files('test_replica_soak.py')],
+      suite: 'long', timeout: 7500)
+  endif
 endif
