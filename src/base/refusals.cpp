@@ -20,7 +20,7 @@ constexpr std::array<RefusalTexts, kRefusalCount> kRefusalTexts = {{
    "If the host has the memory, set or raise max_mem and reload. Purging a stream makes room, "
    "but deletes messages, and a restart deletes those of memory streams without replicas."},
   {Refusal::kDiskFull, "disk_full", RefusalWeight::kLimit,
-   "messages", "the disk of store_dir is nearly full",
+   "messages", "the disk of store_dir is nearly full, here or on other replicas",
    "Enlarge the volume, or move other programs' files off it. Purging a stream also makes room, "
    "but deletes messages. Remove no file in store_dir."},
   {Refusal::kLowMemory, "low_memory", RefusalWeight::kLimit,

@@ -101,6 +101,8 @@ struct Context {
   uint64_t earlier_ids_from = UINT64_MAX;
   /// The highest among the servers with its other replicas.
   base::MemoryLevel peer_memory_level = base::MemoryLevel::kEnough;
+  /// Its replicas with disk space are no majority, because of others that are nearly full.
+  bool peers_lack_disk = false;
   /// Whether waiting pull requests go into the entries of its group, for the next leader.
   bool records_pulls = false;
   WorkList<Consumer> changed_pulls;  // consumers whose requests have changed, and nothing else

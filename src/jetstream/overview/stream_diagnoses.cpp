@@ -269,7 +269,10 @@ void DiagnoseOwn(const Report& report, const Cluster* cluster,
          "The disk of store_dir is nearly full, so this server's replicas will fall behind.",
          std::string(base::TextsOf(base::Refusal::kDiskFull).fix)});
   }
-  if (!report.meta_error.empty()) {
+  if (report.meta_error == kServerIsRemoved) {
+    out.push_back({"meta_group", Severity::kError, report.meta_error + ".",
+                   "If you have removed it on purpose, stop it, and keep it from starting again."});
+  } else if (!report.meta_error.empty()) {
     out.push_back(
         {"meta_group", Severity::kError, report.meta_error + ".",
          unless_full("If this lasts, check the disk, and that a majority of the servers is running "

@@ -276,7 +276,7 @@ std::string MetaError(Cluster& cluster) {
   if (std::string why = cluster.status().WhyKeptOut(); !why.empty()) return why;
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   if (own != nullptr && own->run == cluster.run() && cluster.rejoin().is_outside())
-    return "JetStream has removed this server from its cluster; restart it to join again";
+    return std::string(kServerIsRemoved);
   const std::vector<MemberId>& voters = meta.group().applied().members.voters;
   if (meta.leader() == 0) {
     return "JetStream has not established contact with a meta leader" +

@@ -12,6 +12,9 @@
 
 namespace martlet::jetstream {
 
+inline constexpr std::string_view kServerIsRemoved =
+    "JetStream has removed this server from its cluster; restart it to join again";
+
 class Cluster;
 class Replica;
 struct ConsumerRecord;

@@ -233,6 +233,8 @@ void ServerRoster::OnStatus(ServerId from, note::Status status) {
   short_of_memory_.erase(from);
   if (from != cluster_.self() && now.memory_level >= base::MemoryLevel::kShort)
     short_of_memory_.insert(from);
+  short_of_disk_.erase(from);
+  if (from != cluster_.self() && now.disk_is_full) short_of_disk_.insert(from);
   if (cluster_.team().is_first()) cluster_.meta().OnGroupSeen(now.meta_group);
   cluster_.rejoin().Update();
   if (cluster_.stops() && now.hands_over && !before.hands_over) cluster_.replicas().PokeAll();
@@ -288,6 +290,17 @@ base::MemoryLevel ServerRoster::MemoryLevelOf(GroupId group, const raft::Members
       level = std::max(level, status->memory_level);
   }
   return level;
+}
+
+bool ServerRoster::NeedsFullDisk(const raft::Members& members) const {
+  if (short_of_disk_.empty()) return false;
+  size_t full = 0;
+  size_t with_room = 0;
+  for (const MemberId id : members.voters) {
+    const ServerId server = raft::ServerOf(id);
+    if (IsOnline(server)) ++(short_of_disk_.contains(server) ? full : with_room);
+  }
+  return full > 0 && 2 * with_room <= members.voters.size();
 }
 
 void ServerRoster::UpdatePaused() {

@@ -56,6 +56,8 @@ class ServerRoster {
   bool AllRecordRequests() const;
   /// The highest among the other voters that are short, and could lead.
   base::MemoryLevel MemoryLevelOf(GroupId group, const raft::Members& members) const;
+  /// Whether a majority needs another voter whose disk is nearly full.
+  bool NeedsFullDisk(const raft::Members& members) const;
   /// The others that have said that they hand over, and still have a route.
   std::vector<ServerId> Leaving() const;
   /// Whether one of those has a replica of the stream, and has not been silent for long. After an
@@ -102,6 +104,7 @@ class ServerRoster {
   std::map<ServerId, note::Status> statuses_;
   uint64_t awaits_upgrades_until_ = 0;
   std::set<ServerId> short_of_memory_;
+  std::set<ServerId> short_of_disk_;
   std::set<std::string> remotely_used_;  // accounts
 };
 

@@ -26,7 +26,9 @@ void CountRefusal(EngineContext& engine, Refusal reason, std::string_view accoun
 Refusal WhatTheServerLacks(Stream& stream, const ApiError& error) {
   if (error.text.ends_with("memory limit")) return Refusal::kLowMemory;
   if (stream.config().storage == Storage::kMemory) return Refusal::kMaxMem;
-  return stream.context().engine.had_disk_room() ? Refusal::kMaxFile : Refusal::kDiskFull;
+  const Context& context = stream.context();
+  return context.engine.had_disk_room() && !context.peers_lack_disk ? Refusal::kMaxFile
+                                                                    : Refusal::kDiskFull;
 }
 
 // Errors of the disk have the same number. The committer reports those.

@@ -337,7 +337,8 @@ bool StreamWriter::IsServerFull(std::string_view subject, std::string_view heade
   if (IsOverServerLimit()) return true;
   if (!has_files) return false;
   const uint64_t bytes = log_.SizeOf(subject, headers, body);
-  if (context_.engine.HasDiskRoom(bytes)) return false;
+  // Followers cannot refuse, and once most of them are full, not even a purge can be committed.
+  if (context_.engine.HasDiskRoom(bytes) && !context_.peers_lack_disk) return false;
   // A PUBREL of MQTT is part of an ack, so it may use the room that is kept for acks.
   constexpr uint64_t kReleaseBytesMax = 256 << 10;
   return config_.name != mqtt::kReleaseStream || !body.empty() ||

@@ -125,6 +125,7 @@ void Leadership::FollowConfig() {
   stream.OfferDirectGet();
   strand_.peer_memory_level =
       cluster_.servers().MemoryLevelOf(replica_.group().id(), replica_.group().applied().members);
+  strand_.peers_lack_disk = cluster_.servers().NeedsFullDisk(replica_.group().applied().members);
   if (const bool records = replica_.has_other_voters();
       std::exchange(strand_.records_pulls, records) != records) {
     for (const auto& [name, consumer] : stream.consumers()) {
@@ -249,6 +250,7 @@ void Leadership::Unload(Strand& strand) {
   for (const auto& [name, consumer] : stream.consumers()) consumer->Resign();
   strand.records_pulls = false;
   strand.peer_memory_level = base::MemoryLevel::kEnough;
+  strand.peers_lack_disk = false;
   strand.followers().Clear();
   stream.account().Unload(stream);
 }

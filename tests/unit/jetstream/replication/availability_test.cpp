@@ -66,6 +66,28 @@ TEST(Availability, LeadersAndNewStreamsAvoidAFullDisk) {
   EXPECT_EQ(world.Ask("$JS.API.STREAM.PURGE.S").Number("purged"), 3);
 }
 
+TEST(Availability, ALeaderWithRoomDoesNotFillTheDisksThatItsMajorityNeeds) {
+  for (const bool is_other_down : {false, true}) {
+    ClusterWorld world(1, 3);
+    ASSERT_TRUE(world.StartAll());
+    ASSERT_TRUE(CreateStream(world, "S", 3));
+    std::vector<ClusterWorld::Server*> followers;
+    for (ClusterWorld::Server& server : world.servers) {
+      if (&server != world.LeaderOf("S")) followers.push_back(&server);
+    }
+    followers[0]->disk->set_capacity(24 << 20);
+    world.Pass(4000);
+    EXPECT_EQ(world.Ask("S", "x").Number("seq"), 1);
+    is_other_down ? followers[1]->Kill(false) : followers[1]->disk->set_capacity(24 << 20);
+    world.Pass(8000);
+    EXPECT_EQ(world.Ask("S", "x").Number("err_code"), 10023);
+    EXPECT_EQ(world.Ask("$JS.API.STREAM.PURGE.S").Number("purged"), 1);
+    followers[0]->disk->set_capacity(1 << 30);
+    world.Pass(4000);
+    EXPECT_EQ(world.Ask("S", "x").Number("seq"), 2);
+  }
+}
+
 TEST(Availability, NewStreamsAvoidAServerThatHasUsedUpItsLimit) {
   ClusterWorld world(1, 3);
   for (auto& server : world.servers) server.settings.options.max_store_bytes = 100'000;
