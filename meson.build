@@ -76,6 +76,16 @@ endif
 # As shared libraries these would need the host's libstdc++, or a later glibc than the tarball may ask for.
 static_if_portable = get_option('portable') ? {'static': true} : {}
 threads_dep = dependency('threads')
+if get_option('tests')
+  wait_symbol = '_ZNSt8__detail11__wait_implEPKvRNS_16__wait_args_baseE'
+  # Declared in other builds too, for clang-tidy.
+  tsan_waits_lib = static_library('tsan_waits', 'tests/support/tsan_waits.cpp',
+    cpp_args: '-DWAIT_SYMBOL="' + wait_symbol + '"', build_by_default: false)
+  if get_option('b_sanitize') == 'thread'
+    threads_dep = declare_dependency(link_with: tsan_waits_lib, link_args: '-Wl,--wrap=' + wait_symbol,
+      dependencies: threads_dep)
+  endif
+endif
 uring_dep = dependency('liburing', version: '>=2.3', include_type: 'system')
 openssl_dep = dependency('openssl', version: '>=3.0', include_type: 'system')
 sodium_dep = dependency('libsodium', include_type: 'system')
