@@ -18,7 +18,7 @@ from roaming_client import SECOND_NS
 from tls_deployment import TLS_BLOCK, TlsClient
 
 SECONDS = 7200
-PARTS = 8  # of the run; the last is compared with the third, by when the limits of all streams apply
+PARTS = 8  # of the run; the last is compared with the highest of the first half, as the Raft log grows and is cut
 BATCH = 100
 KEYS = 2000
 MIB = 1 << 20
@@ -147,5 +147,6 @@ def test_resources_stay_flat(server_command, request):
         for one in running:
             one.result()
         cluster.wait_until_healthy()
-    for before, after in zip(parts[2], parts[-1], strict=True):
-        assert all(late <= 1.1 * early for early, late in zip(before, after, strict=True)), parts
+    for own in zip(*parts, strict=True):
+        for figure in zip(*own, strict=True):
+            assert figure[-1] <= 1.1 * max(figure[:PARTS // 2]), parts
