@@ -57,6 +57,7 @@ class Strands {
   void Run();
   /// Whether Run() would do anything.
   bool has_work() { return fibers_.has_ready() || !engine_.runnable.empty(); }
+  bool is_full() const { return queued_bytes > kFullBytes; }
   /// Ends the turns that wait for nothing but the next Run().
   void FinishTurns();
 

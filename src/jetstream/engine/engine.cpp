@@ -6,20 +6,16 @@
 #include "jetstream/api/api.h"
 #include "jetstream/api/system_requests.h"
 #include "jetstream/consumer/consumer.h"
-#include "jetstream/gather.h"
-#include "jetstream/headers.h"
 #include "jetstream/move/move_source.h"
 #include "jetstream/move/move_target.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica/replica.h"
-#include "jetstream/sources/source_rules.h"
 #include "jetstream/stream/stream_files.h"
 #include "jetstream/supercluster/requests.h"
 #include "jetstream/supercluster/supercluster.h"
 #include "jetstream/upgrade/keep_memory.h"
 #include "store/store_format.h"
-#include "subject/move_mark.h"
 #include "subject/supercluster.h"
 
 namespace martlet::jetstream {
@@ -36,54 +32,11 @@ std::unique_ptr<StreamMove> MakeMove(Stream& stream, StreamWriter& writer) {
   return stream.config().is_leaving() ? std::make_unique<MoveSource>(stream, writer) : nullptr;
 }
 
-// See subject/move_mark.h.
-bool IsForOtherCopy(Context& context, const Incoming& message, const Sender& sender) {
-  const Settings& settings = context.settings;
-  if (!settings.shares_streams() || message.account == settings.system_account) return false;
-  if (context.stream == nullptr && context.member == nullptr) return false;
-  const uint64_t moves =
-      (context.stream != nullptr ? context.stream->config() : context.member->config()).moves();
-  if (std::exchange(context.move_tag_number, moves) != moves || context.move_tag.empty()) {
-    context.move_tag =
-        subject::MoveTagOf(context.account_name, context.name, settings.gateway_name, moves);
-  }
-  const std::string_view tag = subject::FindMoveTag(sender.trail, context.move_tag);
-  return tag.empty() ? context.awaits_move_tags : tag != context.move_tag;
-}
-
-// The stream's own turn waits for the disk, so another one answers. During a transfer the other
-// leader has the message too.
-void RefuseDropped(Strand& strand, const Incoming& message) {
-  constexpr size_t kWaitingAnswersMax = 1024;
-  if (message.reply.empty() || strand.stream == nullptr || strand.stream->config().no_ack ||
-      (strand.member != nullptr && ReplicaOf(strand)->transfers()))
-    return;
-  Strand& answers = strand.engine.strands->Of({}, kGatherStrand);
-  // The sender cannot be paused, so beyond this its publishes time out.
-  if (answers.posted_calls() >= kWaitingAnswersMax || strand.host.IsCongested())
-    return answers.WantWork();
-  answers.Post([account = message.account, reply = std::string(message.reply)](Strand& turn) {
-    turn.Send(
-        account, reply, {},
-        ErrorResponse({10077, "the disk does not answer, and the stream's queue is full", 503}));
-  });
-}
-
 }  // namespace
 
 Engine::Engine(Host& host, base::TimerWheel& timers, store::Disk* disk, uint64_t seed,
                Settings settings, Directory& directory, unsigned shard)
     : context_(host, timers, disk, seed, std::move(settings), directory, shard) {
-  context_.receivers.emplace(
-      kRequests, EngineContext::Receiver{Handler::Bind<&Engine::OnRequest>(this), nullptr});
-  context_.receivers.emplace(
-      kEarlyRequests,
-      EngineContext::Receiver{Handler::Bind<&Engine::OnEarlyRequest>(this), nullptr});
-  context_.receivers.emplace(
-      kUnanswerable,
-      EngineContext::Receiver{Handler::Bind<&Engine::OnUnanswerable>(this), nullptr});
-  context_.receivers.emplace(
-      kGetsOfHubs, EngineContext::Receiver{Handler::Bind<&Engine::OnGetOfHub>(this), nullptr});
   context_.find_account = [this](std::string_view name) {
     const auto found = accounts_.find(name);
     return found == accounts_.end() ? nullptr : &found->second->account();
@@ -329,182 +282,6 @@ void Engine::WantReplicas() {
 
 void Engine::OnFullLink(const Incoming& message) { context_.interest.OnFullLink(message.body); }
 
-void Engine::OnRequest(const Incoming& message) {
-  HandleRequest(accounts_by_id_.at(message.account)->account(), message);
-}
-
-void Engine::OnEarlyRequest(const Incoming& message) {
-  if (cluster_ == nullptr) return OnRequest(message);
-  cluster_->router().PerformEarly(accounts_by_id_.at(message.account)->account(),
-                                  Strands::Current(), message);
-}
-
-// As a server would have said, had the account not been idle.
-void Engine::OnUnanswerable(const Incoming& message) {
-  if (ForwardEarlyRead(accounts_by_id_.at(message.account)->account(), message)) return;
-  Strands::Current().Send(message.account, message.reply, NoRespondersBlock(message.subject), {});
-}
-
-Strand* Engine::RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
-                           uint64_t& number) {
-  const auto found = accounts_by_id_.find(message.account);
-  if (found == accounts_by_id_.end() || is_whole_api != found->second->hears_whole_api())
-    return nullptr;
-  AccountApi& api = *found->second;
-  if (api.is_idle() && to_wake_.Add(api.entry())) context_.host.WantWork();
-  number = cluster_ != nullptr ? kRequests : kEarlyRequests;
-  if (!is_whole_api || IsForServer(message.subject))
-    return RouteRequest(api.account(), message, sender);
-  number = kUnanswerable;
-  // Another member may lack the interest that the requester's own server has seen.
-  const bool tells = context_.shard == 0 && !message.reply.empty() &&
-                     (cluster_ == nullptr || !sender.is_remote) &&
-                     context_.interest.HasNoResponder(message.account, message.subject);
-  return tells ? &strands_.Of(api.account().name(), kAccountStrand) : nullptr;
-}
-
-Strand* Engine::RouteRequest(Account& owner, const Incoming& message, const Sender& sender) {
-  if (cluster_ != nullptr) return cluster_->router().Route(owner, message, sender);
-  const std::string& account = owner.name();
-  const RequestTarget target = TargetOf(message);
-  const unsigned shard = target.is_stream ? context_.directory.ShardOf(account, target.name) : 0;
-  // The shards join a cluster one after the other, and must agree who takes a request meanwhile.
-  if (shard != 0 && target.scope == Scope::kChange && !settings().cluster_name.empty()) {
-    if (context_.shard == 0) ForwardRequest(CopyOf(owner, message), target, sender);
-    return nullptr;
-  }
-  if (target.name.empty() || shard != context_.shard) return nullptr;
-  Strand& strand = strands_.Of(account, target.name);
-  if (target.makes_files) strand.ExpectFiles();
-  return &strand;
-}
-
-void Engine::ForwardRequest(note::Request request, const RequestTarget& target,
-                            const Sender& sender) {
-  const unsigned shard = context_.directory.ShardOf(request.account, target.name);
-  context_.Post(shard, [request = std::move(request), name = std::string(target.name),
-                        makes_files = target.makes_files, sender](EngineContext& other) {
-    const Account* const account = other.find_account(request.account);
-    const size_t queued = other.strands->queued_bytes;
-    if (account == nullptr || (sender.connection == 0 && queued > Strands::kFullBytes)) return;
-    Strand& strand = other.strands->Of(request.account, name);
-    if (makes_files) strand.ExpectFiles();
-    if (sender.connection != 0 && queued > Strands::kPauseBytes) strand.Pause(sender);
-    strand.Queue(kEarlyRequests, ViewOf(*account, request), {});
-  });
-}
-
-// Each member has handed its copy to any of its subscribers. So all choose the same stream, and its
-// leader answers: the origin, or while that lacks a majority the first mirror that has one.
-Strand* Engine::RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number) {
-  const Account& account = accounts_by_id_.at(message.account)->account();
-  const std::string origin(DirectGet::StreamIn(message.subject));
-  std::vector<std::string> names = account.listing().NamesMirroring(origin);
-  if (names.empty() || !settings().options.replica_reads)
-    return ReplicaOf(picked)->leads() || ReplicaOf(picked)->incoming.takes_copies() ? &picked
-                                                                                    : nullptr;
-  names.insert(names.begin(), origin);
-  for (const std::string& name : names) {
-    const auto placed = cluster_->state().Find({account.name(), name});
-    if (placed == nullptr || !cluster_->servers().HasMajority(placed->voters)) continue;
-    const StreamConfig& config = placed->config;
-    if (name == origin ? !config.allow_direct
-                       : !config.mirror_direct || !WhyNoMirrorDirect(settings(), config).empty())
-      continue;
-    if (!cluster_->Owns(placed->key)) {
-      ForwardGet(CopyOf(account, message), name);
-      return nullptr;
-    }
-    number = kGetsOfHubs;
-    return account.Find(name) != nullptr ? &strands_.Of(account.name(), name) : nullptr;
-  }
-  return nullptr;
-}
-
-void Engine::ForwardGet(note::Request get, const std::string& stream) {
-  if (!subject::MaySend(Purpose::kResponse, get.reply)) return;
-  const unsigned shard = context_.directory.ShardOf(get.account, stream);
-  context_.Post(shard, [get = std::move(get), stream](EngineContext& other) {
-    const Account* const account = other.find_account(get.account);
-    if (account == nullptr || account->Find(stream) == nullptr) return;
-    Strand& strand = other.strands->Of(get.account, stream);
-    if (strand.queued_bytes() <= Strands::kStrandBytesMax)
-      strand.Queue(kGetsOfHubs, ViewOf(*account, get), {});
-  });
-}
-
-void Engine::OnGetOfHub(const Incoming& message) {
-  if (Stream* const stream = Strands::Current().stream) stream->TakeDirectGet(message);
-}
-
-bool Engine::Take(uint64_t subscription, const Incoming& message, const Sender& sender) {
-  const auto receiver = context_.receivers.find(subscription);
-  if (context_.closes || receiver == context_.receivers.end() ||
-      (context_.sends_to_clients_only && !receiver->second.is_client))
-    return true;
-  if (receiver->second.is_immediate) [[unlikely]] {
-    receiver->second.handler(message);
-    return true;
-  }
-  // Whoever configures a mirror chooses the prefix of its requests.
-  if (sender.is_follower && receiver->second.is_publish) return true;
-  Context* const context = receiver->second.context;
-  Strand* strand = context != nullptr
-                       ? static_cast<Strand*>(context)
-                       : RouteToApi(receiver->second.is_whole_api, message, sender, subscription);
-  if (context != nullptr && (context->awaits_move_tags || !sender.trail.empty()) &&
-      !receiver->second.is_client && IsForOtherCopy(*context, message, sender)) [[unlikely]]
-    return true;
-  if (sender.asks_each_member && receiver->second.is_shared && strand->member != nullptr)
-    strand = RouteGetOfHub(*strand, message, subscription);
-  if (strand == nullptr) return true;
-  // Another meta leader has had this request of the system account, such as its step-down.
-  if (context != nullptr && strand->member == nullptr && cluster_ != nullptr &&
-      strand->name == kMetaStrand &&
-      (cluster_->shared_meta().PredatesLeader(sender) || LeaveToMetaLeader(*cluster_, message)))
-    return true;
-  Arrival arrival = {
-      .is_publish = receiver->second.is_publish,
-      .reaches_successor =
-          !receiver->second.is_client &&
-          (!receiver->second.is_shared || (sender.asks_each_member && subscription != kGetsOfHubs)),
-      .is_from_hub = sender.is_from_hub,
-      .is_in_transfer = sender.is_in_transfer};
-  // Without an answer, because another leader may have stored it.
-  if (Replica* const replica = ReplicaOf(*strand)) {
-    if (sender.is_from_hub) replica->dropped.OnHubMessage();
-    if (replica->leadership.is_replaced() &&
-        (arrival.reaches_successor || !replica->outgoing.is_frozen())) {
-      if (arrival.is_publish && !replica->transfers() && !replica->watch.Predates(sender))
-        replica->dropped.Add(message);
-      return true;
-    }
-    if (replica->incoming.takes_copies()) [[unlikely]] {
-      arrival.is_early = replica->incoming.IsEarly(sender);
-    } else if (replica->watch.Predates(sender)) [[unlikely]] {
-      if (arrival.is_publish) return true;
-      if (strand->records_pulls && OverheardPulls::IsPull(message)) {
-        replica->pulls.Add(message);
-        return true;
-      }
-    }
-    if (arrival.is_publish) replica->dropped.OnArrival(message);
-  }
-  const bool is_behind = strand->queued_bytes() > Strands::kStrandBytesMax ||
-                         (strands_.queued_bytes > Strands::kPauseBytes && strand->uses_disk());
-  if (is_behind) [[unlikely]] {
-    if (sender.connection != 0) {
-      strand->Pause(sender);
-    } else if (sender.may_be_dropped && is_full()) {
-      if (arrival.is_publish) RefuseDropped(*strand, message);
-      strand->WantWork();  // a strand that was made for this request is freed by its turn
-      return false;
-    }
-  }
-  strand->Queue(subscription, message, arrival, receiver->second.is_client);
-  return true;
-}
-
 void Engine::ShareInterestChange(AccountId account, const std::string& filter) {
   if (context_.closes) return;
   for (unsigned shard = 0; shard < context_.directory.shards(); ++shard) {
@@ -543,15 +320,6 @@ void Engine::MakeReport(ReportRequest request, std::function<void(Report)> done)
   own.Post([request = std::move(request), done = std::move(done)](Strand& strand) {
     done(jetstream::MakeReport(strand, strand.engine.enabled_accounts(), request));
   });
-}
-
-bool Engine::TryPublish(uint64_t subscription, const Incoming& message, Strand::OnTrial done) {
-  const auto receiver = context_.receivers.find(subscription);
-  if (context_.closes || receiver == context_.receivers.end() || !receiver->second.is_publish) {
-    return false;
-  }
-  static_cast<Strand*>(receiver->second.context)->QueueTrial(message, std::move(done));
-  return true;
 }
 
 void Engine::Stop() {

@@ -16,6 +16,7 @@
 #include "jetstream/api/monitor_report.h"
 #include "jetstream/directory.h"
 #include "jetstream/engine/account_api.h"
+#include "jetstream/engine/input_router.h"
 #include "jetstream/engine/stream_loader.h"
 #include "jetstream/engine_context.h"
 #include "jetstream/host.h"
@@ -26,16 +27,8 @@
 
 namespace martlet::jetstream {
 
-struct RequestTarget;
-namespace note {
-struct Request;
-}
-
-/// Queues each message for its stream, and gives the streams their turns in Work(). No function
-/// waits for the disk, except Load().
-///
-/// All engines of a server hear all requests to the API. The one that has the stream answers; the
-/// first one if the request is about none.
+/// Owns the accounts and streams of one shard from their loading to their closing, and gives the
+/// streams their turns in Work(). No function waits for the disk, except Load().
 ///
 /// No socket, no thread, no clock of its own: those are the host's.
 ///
@@ -90,12 +83,16 @@ class Engine {
 
   /// A message for a subscription that the host was asked for. If its stream is far behind, the
   /// sender is paused. Returns false if it is dropped instead: see Sender::may_be_dropped.
-  bool Take(uint64_t subscription, const Incoming& message, const Sender& sender = {});
+  bool Take(uint64_t subscription, const Incoming& message, const Sender& sender = {}) {
+    return input_.Take(subscription, message, sender);
+  }
   /// For a trace: calls `done` in a later Work() with what Take() would do with the message now.
   /// False: the subscription is not that of a stream.
-  bool TryPublish(uint64_t subscription, const Incoming& message, Strand::OnTrial done);
+  bool TryPublish(uint64_t subscription, const Incoming& message, Strand::OnTrial done) {
+    return input_.TryPublish(subscription, message, std::move(done));
+  }
   /// So much is queued that the host should bring no more, unless the disk hangs.
-  bool is_full() const { return strands_.queued_bytes > Strands::kFullBytes; }
+  bool is_full() const { return strands_.is_full(); }
   /// A client has subscribed to this filter, or unsubscribed.
   void OnInterestChanged(AccountId account, std::string_view filter) {
     context_.OnInterestChanged(account, filter);
@@ -130,30 +127,12 @@ class Engine {
   /// So many accounts never idle: their memory does not matter.
   static constexpr size_t kAwakeAccountsMin = 64;
   static constexpr uint64_t kWakingMs = 2000;
-  // Requests wait under these numbers, because their subscriptions may be replaced meanwhile.
-  static constexpr uint64_t kRequests = UINT64_MAX;
-  static constexpr uint64_t kUnanswerable = UINT64_MAX - 1;
-  static constexpr uint64_t kGetsOfHubs = UINT64_MAX - 2;
-  static constexpr uint64_t kEarlyRequests = UINT64_MAX - 3;  // while it has no cluster
 
-  /// Null: it is for another shard, or for nobody. Sets the number under which it is queued.
-  Strand* RouteToApi(bool is_whole_api, const Incoming& message, const Sender& sender,
-                     uint64_t& number);
-  /// The same for a direct get of which each member has a copy. `picked` is a replica.
-  Strand* RouteGetOfHub(Strand& picked, const Incoming& message, uint64_t& number);
-  // To the shard of the stream.
-  void ForwardRequest(note::Request request, const RequestTarget& target, const Sender& sender);
-  void ForwardGet(note::Request get, const std::string& stream);
-  void OnGetOfHub(const Incoming& message);
   void OnFullLink(const Incoming& message);
-  void OnRequest(const Incoming& message);
-  void OnEarlyRequest(const Incoming& message);
-  void OnUnanswerable(const Incoming& message);
   void Subscribe(AccountApi& api);
   void Wake();
   void OnWoken();
   void Disable(Account& account, bool keeps_memory);
-  Strand* RouteRequest(Account& owner, const Incoming& message, const Sender& sender);
   void CloseStream(Strand& strand);
   void CloseJournal();
   void WantReplicas();
@@ -166,7 +145,8 @@ class Engine {
   WorkList<AccountApi> waking_first_;  // from before that
   base::Timer waking_timer_ = base::Timer::Bind<&Engine::OnWoken>(this);
   std::map<std::string_view, std::unique_ptr<AccountApi>> accounts_;  // by their own names
-  absl::flat_hash_map<AccountId, AccountApi*> accounts_by_id_;
+  AccountsById accounts_by_id_;
+  InputRouter input_{context_, strands_, accounts_by_id_, to_wake_};
   size_t enabled_ = 0;
   StreamLoader loader_{context_};
   EngineHandover handover_{context_};
