@@ -45,6 +45,10 @@ void MembershipAudit::Begin(const Link& link) {
   due_.Set(link.peer_id, core_.now_ms() + kCheckMs);
 }
 
+void MembershipAudit::Resume(const Link& link) {
+  if (link.info.martlet_checks == proto::kMartletChecks) TellSum(link.peer_id);
+}
+
 void MembershipAudit::OnTimer() {
   while (const auto peer_id = due_.TakeDue(core_.now_ms())) TellSum(*peer_id);
 }

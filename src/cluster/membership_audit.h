@@ -29,6 +29,8 @@ class MembershipAudit {
 
   /// Starts to send checksums to the new peer behind `link`.
   void Begin(const Link& link);
+  /// The same after an upgrade. The first one goes at once, because it tells the new version.
+  void Resume(const Link& link);
   void End(const std::string& peer_id) { due_.Clear(peer_id); }
   /// The server has no connection left.
   void Forget(const std::string& peer_id) { findings_.erase(peer_id); }

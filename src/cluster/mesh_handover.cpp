@@ -45,7 +45,7 @@ void Mesh::State::Import(handover::Reader& in) {
 void Mesh::State::Resume() {
   core_.dialer().Resume();
   for (const auto& [id, peer] : core_.peers().all()) {
-    if (peer.known()) audit_.Begin(core_.links().at(peer.AnyLink()));
+    if (peer.known()) audit_.Resume(core_.links().at(peer.AnyLink()));
     repair_.Check(peer);
   }
   urls_.Resume();

@@ -12,6 +12,7 @@ namespace {
 
 constexpr char kToB[] = "connect 127.0.0.1:21102";
 constexpr char kOfAAndB[] = "clients 127.0.0.1:21001 127.0.0.1:21002";
+constexpr char kVersionToB[] = "#1 > INFO members=2";
 constexpr char kHasStore[] = R"("martlet_checks":1,"martlet_store":"present")";
 constexpr auto kForUpgrade = proto::CloseReason::kServerShutdown;
 
@@ -71,6 +72,19 @@ TEST(MeshHandover, RoutesStayAndNobodyIsDialled) {
   a.Reload(WithRoute(Plain()));
   a.Pass(120'000);
   EXPECT_EQ(a.Take(), Lines{});
+}
+
+TEST(MeshHandover, KeptMartletsHearTheVersionAtOnce) {
+  Script a(Plain());
+  a.Start();
+  AcceptFrom(a, 1, "B", R"("martlet_checks":1)");
+  AcceptFrom(a, 2, "C");
+  const Lines first = Upgrade(a, Plain());
+  EXPECT_TRUE(Has(first, "#1 > INFO members=3"));
+  EXPECT_FALSE(Has(first, "#2 > INFO members=3"));
+  EXPECT_NE(a.last_sent().find(R"("martlet_version":")"), std::string::npos);
+  a.Pass(10'000);
+  EXPECT_EQ(a.Take(), Lines{"#1 > INFO members=3"});
 }
 
 TEST(MeshHandover, AServerThatWasAlwaysAloneAnnouncesNothing) {
@@ -230,7 +244,7 @@ TEST(MeshHandover, AHolderOfMemoryStreamsServesAtOnce) {
   a.Pass(2000);
   a.SetStreams(true);
   AcceptFrom(a, 1, "B", R"("martlet_checks":1)");
-  EXPECT_EQ(Upgrade(a, WithStore({})), (Lines{"streams here", "engine", kOfAAndB}));
+  EXPECT_EQ(Upgrade(a, WithStore({})), (Lines{kVersionToB, "streams here", "engine", kOfAAndB}));
   AcceptFrom(a, 2, "C", R"("martlet_checks":1)");
   EXPECT_TRUE(Has(a.Take(), "#2 > INFO streams=some"));
 }
@@ -255,8 +269,8 @@ TEST(MeshHandover, AMemberTellsItsEngineTheRoutesAgain) {
     return std::stoull(a.last_sent().substr(a.last_sent().find("sequence=") + 9));
   };
   const uint64_t before = sequence();
-  EXPECT_EQ(Upgrade(a, settings), (Lines{"join cluster 5", "engine #1 to 8", "#1 > INFO notice",
-                                         kOfAAndB, "#1 > INFO notice"}));
+  EXPECT_EQ(Upgrade(a, settings), (Lines{kVersionToB, "join cluster 5", "engine #1 to 8",
+                                         "#1 > INFO notice", kOfAAndB, "#1 > INFO notice"}));
   EXPECT_GT(sequence(), before) << "or B would ignore it";
 }
 
