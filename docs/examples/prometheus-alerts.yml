@@ -36,7 +36,7 @@ groups:
         expr: martlet_unavailable_streams > 0
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} hears from no majority of {{ $value }} streams"}
+        annotations: {summary: "{{ $labels.instance }} finds no working majority for {{ $value }} streams"}
       - alert: MartletFollowersBehind
         expr: martlet_followers_behind > 0
         for: 10m

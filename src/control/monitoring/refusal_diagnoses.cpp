@@ -14,10 +14,12 @@ namespace {
 using base::Refusal;
 using RefusalCase = base::Refusals::Case;
 
-metrics::Diagnosis DiagnoseRefusal(const RefusalCase& one, uint64_t now_ms) {
+metrics::Diagnosis DiagnoseRefusal(const RefusalCase& one, bool is_clustered, uint64_t now_ms) {
   using Severity = metrics::Diagnosis::Severity;
   const base::RefusalTexts& texts = base::TextsOf(one.reason);
   std::string text = one.Describe();
+  if (is_clustered && (one.reason == Refusal::kMaxFile || one.reason == Refusal::kMaxMem))
+    text += " It refuses only for the streams that it leads, so its other replicas still grow.";
   if (one.count > 0) {
     const auto ago_ms = static_cast<int64_t>(now_ms - std::min(now_ms, one.last_ms));
     text += " Refusals: " + std::to_string(one.count) + ", the last one " +
@@ -61,7 +63,8 @@ std::vector<metrics::Diagnosis> DiagnoseRefusals(shard::Shared& shared,
          Refusal::kMaxConnections);
   std::vector<metrics::Diagnosis> diagnoses;
   diagnoses.reserve(cases.size());
-  for (const RefusalCase& one : cases) diagnoses.push_back(DiagnoseRefusal(one, now_ms));
+  for (const RefusalCase& one : cases)
+    diagnoses.push_back(DiagnoseRefusal(one, server.options.cluster.port != 0, now_ms));
   return diagnoses;
 }
 

@@ -216,10 +216,11 @@ std::vector<const Assignment*> UnavailableStreams(Cluster& cluster) {
   for (const auto& [key, assignment] : cluster.state().streams()) {
     const std::vector<MemberId>& voters =
         assignment->voters.empty() ? assignment->first : assignment->voters;
-    const auto online = std::ranges::count_if(voters, [&](MemberId member) {
-      return cluster.servers().IsOnline(raft::ServerOf(member));
+    const auto working = std::ranges::count_if(voters, [&](MemberId member) {
+      const ServerId server = raft::ServerOf(member);
+      return cluster.servers().IsOnline(server) && !cluster.servers().IsOutOfSpace(server);
     });
-    if (static_cast<size_t>(online) <= voters.size() / 2) found.push_back(assignment.get());
+    if (static_cast<size_t>(working) <= voters.size() / 2) found.push_back(assignment.get());
   }
   return found;
 }

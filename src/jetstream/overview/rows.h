@@ -61,7 +61,7 @@ std::vector<StreamRow> CollectRows(Context& asker, const metrics::Selection& sel
 
 size_t CountConsumers(const std::vector<StreamRow>& rows);
 
-/// The streams of the cluster whose voters, as far as they are online, are no majority.
+/// The streams of the cluster without a majority of voters that are online and have disk space.
 std::vector<const Assignment*> UnavailableStreams(Cluster& cluster);
 
 /// Keeps the consumers that are stuck, and those with the greatest lag. Then keeps the streams with

@@ -202,37 +202,55 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
   }
 }
 
+metrics::Diagnosis DiagnoseLostMajority(Cluster& cluster, const Assignment& stream) {
+  const std::vector<MemberId>& voters = stream.voters.empty() ? stream.first : stream.voters;
+  std::string away;
+  std::string full;
+  bool is_replaced = false;
+  for (const MemberId member : voters) {
+    const ServerId server = raft::ServerOf(member);
+    const bool is_full = cluster.servers().IsOutOfSpace(server);
+    if (!is_full && cluster.servers().IsOnline(server)) continue;
+    std::string& names = is_full ? full : away;
+    names += (names.empty() ? "" : ", ") + ServerName(cluster, server);
+    is_replaced |= cluster.state().FindServer(server) == nullptr;
+  }
+  metrics::Diagnosis found = {
+      "stream_unavailable",
+      Severity::kError,
+      "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: ",
+      {},
+      stream.key.account,
+      stream.key.name};
+  const std::string missing = away + (away.empty() || full.empty() ? "" : ", ") + full;
+  found.text +=
+      (voters.size() == 1 ? "its only copy is on " : "it has no majority without ") + missing + ".";
+  if (missing.find(", ") == std::string::npos) found.server = away;
+  if (!full.empty()) {
+    found.text += " No disk space is left on " + full + ".";
+    found.fix = "Enlarge the volume of " + full +
+                ", or move other programs' files off it. A purge cannot be committed until then.";
+  } else {
+    found.fix =
+        (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
+                     : "Start " + away +
+                           " with its store or, if it runs, check the routes to it. Only if the "
+                           "store is lost,") +
+        " restore the stream from a backup, which loses the messages that are newer than "
+        "that.";
+  }
+  return found;
+}
+
 void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
   const std::vector<const Assignment*> streams = UnavailableStreams(cluster);
-  for (size_t i = 0; i < std::min(streams.size(), kNamedMax); ++i) {
-    const Assignment& stream = *streams[i];
-    const std::vector<MemberId>& voters = stream.voters.empty() ? stream.first : stream.voters;
-    std::string away;
-    bool is_replaced = false;
-    for (const MemberId member : voters) {
-      if (cluster.servers().IsOnline(raft::ServerOf(member))) continue;
-      away += (away.empty() ? "" : ", ") + ServerName(cluster, raft::ServerOf(member));
-      is_replaced |= cluster.state().FindServer(raft::ServerOf(member)) == nullptr;
-    }
-    out.push_back(
-        {"stream_unavailable", Severity::kError,
-         "The " + StreamLabel(stream.key.account, stream.key.name) + " is unavailable: " +
-             (voters.size() == 1 ? "its only copy is on " + away + "."
-                                 : "it has no majority without " + away + "."),
-         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
-                      : "Start " + away +
-                            " with its store or, if it runs, check the routes to it. Only if the "
-                            "store is lost,") +
-             " restore the stream from a backup, which loses the messages that are newer than "
-             "that.",
-         stream.key.account, stream.key.name});
-    if (away.find(", ") == std::string::npos) out.back().server = away;
-  }
+  for (size_t i = 0; i < std::min(streams.size(), kNamedMax); ++i)
+    out.push_back(DiagnoseLostMajority(cluster, *streams[i]));
   if (streams.size() > kNamedMax) {
     out.push_back(
         {"stream_unavailable", Severity::kError,
          "More streams are unavailable: " + std::to_string(streams.size() - kNamedMax) + ".",
-         "Start the servers that are offline or, if they run, check the routes to them."});
+         "Start the servers that are offline, check the routes to them, and free full disks."});
   }
 }
 

@@ -89,7 +89,7 @@ void WriteRaftMetrics(Cluster& cluster, Exposition& out) {
              all.replicas - std::min(all.led + all.leaderless, all.replicas));
   out.Sample(Labels().With("state", "leaderless"), all.leaderless);
   out.Single({"martlet_unavailable_streams",
-              "Streams of the cluster for which this server hears from no majority."},
+              "Streams of the cluster without a majority that is online and has disk space."},
              UnavailableStreams(cluster).size());
   out.Single(
       {"martlet_raft_elections_total", "Elections that this server has won, with hand-overs."},

@@ -18,6 +18,12 @@ bool ServerRoster::IsOnline(ServerId server) const {
                                        cluster_.node().SilentMs(server) < kSilentMs);
 }
 
+bool ServerRoster::IsOutOfSpace(ServerId server) const {
+  // A nearly full disk still takes writes. A server hands over once they fail.
+  const note::Status* const status = StatusOf(server);
+  return status != nullptr && IsOnline(server) && status->disk_is_full && status->hands_over;
+}
+
 bool ServerRoster::HasMajority(const std::vector<MemberId>& voters) const {
   const auto is_online = [this](MemberId id) { return IsOnline(raft::ServerOf(id)); };
   return 2 * std::ranges::count_if(voters, is_online) > std::ssize(voters);

@@ -25,6 +25,8 @@ class ServerRoster {
   ServerRoster(Cluster& cluster, EngineContext& engine) : cluster_(cluster), engine_(engine) {}
 
   bool IsOnline(ServerId server) const;
+  /// It is online, and says that its writes fail while its disk is full.
+  bool IsOutOfSpace(ServerId server) const;
   bool HasMajority(const std::vector<MemberId>& voters) const;
   /// Whether a route leads to that other server, even a silent one.
   bool IsReachable(ServerId server) const { return reachable_.contains(server); }

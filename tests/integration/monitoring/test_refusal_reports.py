@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from harness import Client, wait_for
-from observed import diagnoses, log_in, start_cluster, wait_for_diagnosis
+from observed import diagnoses, log_in, scrape, start_cluster, wait_for_diagnosis
 from replicated import accounts
 from roaming_client import RoamingClient
 from test_diagnoses import run
@@ -77,20 +77,73 @@ def test_a_full_disk_is_told_from_max_file(server, server_command, tmp_path):
         wait_for(lambda: "error" in app.try_put("S.a", BODY * 8), "the disk is full")
     expect_report(one, "disk_full")
     assert not diagnoses(one, "max_file")
+    assert f"[WRN] jetstream.max_file is 1.00 GB, but the volume of {tmp_path}/store has only 32.00 MB" in one.log()
 
 
-def test_a_follower_reports_its_full_disk_and_advises_no_rescue(server_command):
+def test_a_limit_that_fits_the_volume_gets_no_warning(server):
+    assert "but the volume" not in server(config=config("max_file: 1MB")).log() + server(config=config()).log()
+
+
+def start_on_small_disks(server_command):
     script = 'mkdir -p "$STORE" && mount -t tmpfs -o size=128m none "$STORE" && exec "$@"'
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode != 0:
         pytest.skip("mounting needs root")
-    cluster = start_cluster(["unshare", "--mount", "sh", "-c", script, "-", *server_command],
-                            env={"STORE": "{dir}/store"})
+    return start_cluster(["unshare", "--mount", "sh", "-c", script, "-", *server_command], env={"STORE": "{dir}/store"})
+
+
+def fill_disk(member):
+    filler = pathlib.Path(f"/proc/{member.process.pid}/root{member.store}/filler")
+    with pytest.raises(OSError, match="No space"):
+        filler.write_bytes(bytes(128 << 20))
+    return filler
+
+
+def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(server_command):
+    cluster = start_on_small_disks(server_command)
+    try:
+        cluster.app.add_stream("S")
+        followers = cluster.followers("S")
+        [leader] = set(cluster.members) - set(followers)
+        fillers = [fill_disk(one) for one in followers]
+
+        def is_reported():
+            # The followers' logs have room in advance. Only requests that free space can use it up.
+            for _ in range(8):
+                writer.send(b"PUB $JS.API.STREAM.UPDATE.S %d\r\n%s\r\n" % (len(update), update))
+            return diagnoses(leader, "stream_unavailable")
+
+        update = json.dumps({"name": "S", "subjects": ["S.>"], "num_replicas": 3,
+                             "metadata": {"padding": BODY.decode()}}).encode()
+        with log_in(leader) as writer:
+            [found] = wait_for(is_reported, "the diagnosis")
+        assert found["stream"] == "S" and "No disk space is left on" in found["text"]
+        assert all(one.name in found["fix"] for one in followers) and "backup" not in found["fix"]
+        assert scrape(leader).sum("martlet_unavailable_streams") == 1
+        for filler in fillers:
+            filler.unlink()
+        wait_for(lambda: not diagnoses(leader, "stream_unavailable"), "the diagnosis ends")
+        cluster.wait_until_healthy()
+    finally:
+        cluster.stop()
+
+
+def test_a_follower_at_its_limit_says_that_it_still_stores(server_command):
+    cluster = start_cluster(server_command, jetstream="max_file: 1MB")
+    try:
+        cluster.app.add_stream("S")
+        publish_until_refused(cluster.app)
+        found = wait_for_diagnosis(cluster.followers("S")[0], "max_file")
+        assert "only for the streams that it leads" in found["text"] and "Refusals" not in found["text"]
+    finally:
+        cluster.stop()
+
+
+def test_a_follower_reports_its_full_disk_and_advises_no_rescue(server_command):
+    cluster = start_on_small_disks(server_command)
     try:
         cluster.app.add_stream("S")
         follower = cluster.followers("S")[0]
-        filler = pathlib.Path(f"/proc/{follower.process.pid}/root{follower.store}/filler")
-        with pytest.raises(OSError, match="No space"):
-            filler.write_bytes(bytes(128 << 20))
+        filler = fill_disk(follower)
         assert "Enlarge" in wait_for_diagnosis(follower, "disk_space")["fix"]
         for _ in range(20):
             cluster.app.put("S.a", BODY * 8)
