@@ -29,6 +29,10 @@ class MemoryGroup:
         """Whoever calls it is in it from then on, with its children."""
         self.write("cgroup.procs", os.getpid())
 
+    def command(self, words):
+        """Runs them in the group."""
+        return ["sh", "-c", f'echo $$ >{self.path}/cgroup.procs && exec "$@"', "sh", *words]
+
     def remove(self):
         os.rmdir(self.path)
 
@@ -45,5 +49,4 @@ def memory_group_fixture(request):
 
 
 def server_in(group, server_command, *flags):
-    wrapper = ["sh", "-c", f'echo $$ >{group.path}/cgroup.procs && exec "$@"', "sh"]
-    return server_process.Server(wrapper + server_command, ["-m", "-1", *flags], env=countable_memory())
+    return server_process.Server(group.command(server_command), ["-m", "-1", *flags], env=countable_memory())

@@ -1,5 +1,7 @@
 """Three replicas with TLS under a mixed load, for two hours: memory, descriptors and disk use must stay flat.
 
+The servers share a memory limit of 1 GiB, which their page cache fills.
+
     tools/python -m pytest -s tests/integration/replication/test_replica_soak.py --server build/martlet-server
 
 --seconds changes the duration. Below half an hour, caches that are still filling look like growth.
@@ -13,6 +15,7 @@ import threading
 import time
 
 from harness import PATIENCE_SECONDS, expect_delivery
+from memory_groups import memory_group_fixture  # noqa: F401
 from replicated import Cluster, accounts
 from roaming_client import SECOND_NS
 from tls_deployment import TLS_BLOCK, TlsClient
@@ -120,9 +123,9 @@ def medians_during(seconds, members, done):
             for own in zip(*samples, strict=True)]
 
 
-def test_resources_stay_flat(server_command, request):
+def test_resources_stay_flat(server_command, memory_group, request):
     seconds = request.config.option.seconds or SECONDS
-    cluster = Cluster(server_command, [{}] * 3, route_keys=TLS_BLOCK + "\n",
+    cluster = Cluster(memory_group.command(server_command), [{}] * 3, route_keys=TLS_BLOCK + "\n",
                       top=f"{accounts()}\n{TLS_BLOCK}\nallow_non_tls: true\n")
     with contextlib.ExitStack() as stack:
         stack.callback(cluster.stop)
