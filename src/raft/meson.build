@@ -59,6 +59,6 @@ raft_lib = static_library('raft',
   'shared_log_moves.cpp',
   'shared_log_write.cpp',
   cpp_args: has_replication ? [] : ['-DMARTLET_WITHOUT_REPLICATION'],
-  override_options: warm_options + ['unity_size=24'],
+  override_options: warm_options + one_block,
   dependencies: [precompiled_dep, store_dep, raft_core_dep])
 raft_dep = declare_dependency(link_with: raft_lib, dependencies: [store_dep, raft_core_dep])
