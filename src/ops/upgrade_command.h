@@ -13,7 +13,7 @@ namespace martlet::ops {
 
 /// The body of `$SYS.REQ.SERVER.<id>.UPGRADE`. Each one can be repeated without a second effect.
 ///
-/// Source: docs/martlet.md, "The request".
+/// Source: docs/internals/handover.md, "The request".
 struct UpgradeCommand {
   enum class Action : uint8_t { kReserve, kRelease, kCheck, kUpgrade };
   static constexpr size_t kHolderBytesMax = 64;

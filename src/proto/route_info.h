@@ -135,8 +135,8 @@ inline constexpr std::string_view kBarrierDone = "$BARRIER.DONE";
 inline constexpr int64_t kMartletChecks = 1;
 
 /// A separate INFO between Martlets that is not in the reference. It summarises the interest that
-/// its sender has announced on this route, for comparison with what has arrived. docs/clusters.md
-/// describes it.
+/// its sender has announced on this route, for comparison with what has arrived.
+/// docs/internals/clusters.md describes it.
 struct InterestCheck {
   std::string account;    // empty: none, this is another kind of INFO
   int64_t filters = 0;    // number of filters announced for it

@@ -90,7 +90,7 @@ struct AnswerExcuse {
   Cause cause;
 };
 
-// The quotations are from docs/failures.md, unless they name another page.
+// The quotations are from docs/failures.md or docs/internals/replicas.md, unless they name a page.
 constexpr auto kAnswerExcuses = std::to_array<AnswerExcuse>({
     // "publishes get no responders or time out, API requests get error 10008 ... If all are down,
     // the error is 10118"

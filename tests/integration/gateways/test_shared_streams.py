@@ -242,7 +242,7 @@ def test_equal_publishes_without_replies_are_each_stored_once_through_moves(stag
     assert admin.count("S") == sum(count.result() for count in counts) + 2 * len(publishers)
 
 
-# A get that is on its way to a follower of the source can be lost: see docs/known-faults.md.
+# A get that is on its way to a follower of the source can be lost: see docs/internals/edge-cases.md.
 @pytest.mark.parametrize(("replica_reads", "replicas"), [("false", 3), ("true", 1)])
 def test_each_direct_get_is_answered_through_moves(stage, replica_reads, replicas):
     settings = f"scope: supercluster, replica_reads: {replica_reads}"

@@ -114,7 +114,7 @@ void MqttClient::Reconnect() {
     connection_.Open(world_.PickNode(chance_, world_.deployment.PickStores(chance_)), kMqttPort);
     if (!Ask(kConnect, body, kConnack, "")) continue;
     if (last_body_.at(1) == 0) break;
-    // docs/mqtt.md: "Two connections in the same millisecond close each other".
+    // docs/internals/mqtt.md: "Two connections in the same millisecond close each other".
     if (world_.IsCalmSince(asked_at_) && asked_at_ >= connected_at_ + kMillisecond)
       Fail("a device is refused", Label());
   }

@@ -12,7 +12,7 @@
 namespace martlet::simulator {
 namespace {
 
-// A known fault of docs/known-faults.md.
+// A known fault of docs/internals/edge-cases.md.
 bool ChangesMovedStream(const World& world, const std::string& request) {
   return std::ranges::any_of(world.moved_streams, [&](const std::string& name) {
     return request.starts_with("$JS.API.STREAM.PURGE." + name + " ") ||
@@ -270,8 +270,8 @@ std::vector<Message> NatsClient::Fetch(const std::string& consumer, int64_t batc
   Publish(WithDomain("$JS.API.CONSUMER.MSG.NEXT." + consumer),
           absl::StrCat(R"({"batch":)", batch, R"(,"expires":)", expires, fields, "}"), reply);
   const auto is_over = [&] { return has_ended; };
-  // docs/failures.md: a pull that waits through a change of leader "ends early or late by the
-  // difference" of the clocks.
+  // docs/internals/replicas.md: a pull that waits through a change of leader "ends early or late by
+  // the difference" of the clocks.
   const auto may_be_late = [&] {
     return world_.deployment.home.size() > 1 && IsPresent(Cause::kWrongClock, nullptr) &&
            !MayHaveMetFailure(what, began);
