@@ -12,7 +12,7 @@ import pytest
 from harness import Client, wait_for
 from observed import diagnoses, log_in, scrape, start_cluster, wait_for_diagnosis
 from replicated import accounts
-from roaming_client import RoamingClient
+from roaming_client import RoamingClient, Unanswered
 from test_diagnoses import run
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -105,17 +105,16 @@ def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(server_co
         followers = cluster.followers("S")
         [leader] = set(cluster.members) - set(followers)
         fillers = [fill_disk(one) for one in followers]
+        update = {"name": "S", "subjects": ["S.>"], "num_replicas": 3, "metadata": {"padding": BODY.decode()}}
 
         def is_reported():
-            # The followers' logs have room in advance. Only requests that free space can use it up.
-            for _ in range(8):
-                writer.send(b"PUB $JS.API.STREAM.UPDATE.S %d\r\n%s\r\n" % (len(update), update))
+            # The leader refuses publishes now, so updates use up the room that the followers' logs have in advance.
+            with contextlib.suppress(Unanswered):
+                for _ in range(50):
+                    cluster.app.answer(cluster.app.send("$JS.API.STREAM.UPDATE.S", update), 1)
             return diagnoses(leader, "stream_unavailable")
 
-        update = json.dumps({"name": "S", "subjects": ["S.>"], "num_replicas": 3,
-                             "metadata": {"padding": BODY.decode()}}).encode()
-        with log_in(leader) as writer:
-            [found] = wait_for(is_reported, "the diagnosis")
+        [found] = wait_for(is_reported, "the diagnosis")
         assert found["stream"] == "S" and "No disk space is left on" in found["text"]
         assert all(one.name in found["fix"] for one in followers) and "backup" not in found["fix"]
         assert scrape(leader).sum("martlet_unavailable_streams") == 1
