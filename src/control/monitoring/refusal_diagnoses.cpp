@@ -19,7 +19,7 @@ metrics::Diagnosis DiagnoseRefusal(const RefusalCase& one, bool is_clustered, ui
   const base::RefusalTexts& texts = base::TextsOf(one.reason);
   std::string text = one.Describe();
   if (is_clustered && (one.reason == Refusal::kMaxFile || one.reason == Refusal::kMaxMem))
-    text += " It refuses only for the streams that it leads, so its other replicas still grow.";
+    text += " This applies only to the streams that it leads. As a follower, it goes on storing.";
   if (one.count > 0) {
     const auto ago_ms = static_cast<int64_t>(now_ms - std::min(now_ms, one.last_ms));
     text += " Refusals: " + std::to_string(one.count) + ", the last one " +

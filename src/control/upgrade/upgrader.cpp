@@ -23,8 +23,8 @@ std::string GuaranteeWarning(std::string_view previous_version, const Options& o
       options.cluster.port == 0 ||
       !(is_previous("0.1.") || is_previous("0.2.") || is_previous("0.3.")))
     return {};
-  return "\nwarning: once all members are upgraded, sync_interval lets replicated streams "
-         "acknowledge messages before they are on disk. To keep the present guarantee, remove it "
+  return "\nwarning: with sync_interval, replicated streams on this release acknowledge messages "
+         "before they are on disk. For the guarantee of the previous release, remove the setting "
          "and restart this server";
 }
 

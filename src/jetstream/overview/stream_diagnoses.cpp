@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/go_text.h"
-#include "base/refusals.h"
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
 #include "jetstream/overview/closed_accounts.h"
@@ -33,6 +32,9 @@ using Severity = metrics::Diagnosis::Severity;
 
 enum OverviewPart : uint8_t { kLedStreams, kMetaError, kUnhealthyGroups, kQueues, kOverviewParts };
 constexpr size_t kNamedMax = 8;
+// No purge is advised, because a cluster whose disks have no space at all cannot commit one.
+constexpr std::string_view kFreeDisk =
+    "Enlarge the volume, or move other programs' files off it. Remove no file in store_dir.";
 
 struct SelectionNote {
   using IsObject = void;
@@ -190,6 +192,13 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
                " ms late. The cluster has lengthened its timeouts, so a failover takes longer.",
            "Give that server more CPU, or less work."});
     }
+    if (id != cluster.self() && cluster.servers().IsOnline(id) && status != nullptr &&
+        status->disk_is_full) {
+      out.push_back({"disk_space", Severity::kWarning,
+                     "The disk of server " + server.name +
+                         " is nearly full, so its replicas will fall behind.",
+                     "On " + server.name + ": " + std::string(kFreeDisk)});
+    }
     const std::string& domain = cluster.engine().settings.options.domain;
     if (status != nullptr && status->domain && *status->domain != domain) {
       out.push_back(
@@ -228,8 +237,7 @@ metrics::Diagnosis DiagnoseLostMajority(Cluster& cluster, const Assignment& stre
   if (missing.find(", ") == std::string::npos) found.server = away;
   if (!full.empty()) {
     found.text += " No disk space is left on " + full + ".";
-    found.fix = "Enlarge the volume of " + full +
-                ", or move other programs' files off it. A purge cannot be committed until then.";
+    found.fix = "On " + full + ": " + std::string(kFreeDisk);
   } else {
     found.fix =
         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
@@ -254,6 +262,24 @@ void DiagnoseUnavailable(Cluster& cluster, std::vector<metrics::Diagnosis>& out)
   }
 }
 
+// The removal of a server succeeds even if no other one can take its replicas.
+void DiagnoseMissingReplicas(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
+  const Assignment* first = nullptr;
+  size_t count = 0;
+  for (const auto& [key, stream] : cluster.state().streams()) {
+    if (std::ssize(stream->peers) < stream->config.replicas && count++ == 0) first = stream.get();
+  }
+  if (first == nullptr) return;
+  out.push_back(
+      {"missing_replicas", Severity::kWarning,
+       "The " + StreamLabel(first->key.account, first->key.name) + " has only " +
+           std::to_string(first->peers.size()) + " of its " +
+           std::to_string(first->config.replicas) + " replicas." +
+           (count == 1 ? "" : " More streams lack replicas: " + std::to_string(count - 1) + "."),
+       "Add a server with the room and the tags for them, which then gets the missing replicas.",
+       first->key.account, first->key.name});
+}
+
 // In a cluster a name stands for all replicas, and need not stand for these files at all.
 std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
   if (stream.is_replica) {
@@ -274,34 +300,43 @@ std::string FixOfOffline(const OfflineStream& stream, bool is_member) {
          by_name;
 }
 
-void DiagnoseOwn(const Report& report, const Cluster* cluster,
-                 std::vector<metrics::Diagnosis>& out) {
-  // A full disk explains the other problems, and a rescue would give up data for nothing.
-  const bool is_full = cluster != nullptr && cluster->disk().is_full();
-  const auto unless_full = [is_full](const std::string& fix) {
-    return is_full ? "Free space on the disk first. The server then catches up by itself." : fix;
-  };
-  if (is_full) {
+// A full disk explains the other problems, and a rescue would give up data for nothing.
+std::string UnlessDiskIsFull(Cluster* cluster, std::string fix) {
+  const auto is_full = [&](ServerId id) { return cluster->servers().IsOutOfSpace(id); };
+  if (cluster != nullptr &&
+      (cluster->disk().is_full() || std::ranges::any_of(cluster->servers().Online(), is_full)))
+    return "Free space on the full disks first. The servers then catch up by themselves.";
+  return fix;
+}
+
+std::string FixOfMeta(std::string_view error, Cluster* cluster) {
+  if (error == kServerIsRemoved)
+    return "If you have removed it on purpose, stop it, and keep it from starting again.";
+  if (cluster != nullptr && error == cluster->status().WhyKeptOut())
+    return "First check that the volume of store_dir is mounted.";
+  return UnlessDiskIsFull(
+      cluster,
+      "If this lasts, check the disk, and that a majority of the servers is running and "
+      "connected. If all are up and most have lost their record of the cluster, send "
+      "$JS.API.META.RESCUE in the system account, which gives up the changes that only those "
+      "servers knew.");
+}
+
+void DiagnoseOwn(const Report& report, Cluster* cluster, std::vector<metrics::Diagnosis>& out) {
+  if (cluster != nullptr && cluster->disk().is_full()) {
     out.push_back(
         {"disk_space", Severity::kWarning,
          "The disk of store_dir is nearly full, so this server's replicas will fall behind.",
-         std::string(base::TextsOf(base::Refusal::kDiskFull).fix)});
+         std::string(kFreeDisk)});
   }
-  if (report.meta_error == kServerIsRemoved) {
+  if (!report.meta_error.empty()) {
     out.push_back({"meta_group", Severity::kError, report.meta_error + ".",
-                   "If you have removed it on purpose, stop it, and keep it from starting again."});
-  } else if (!report.meta_error.empty()) {
-    out.push_back(
-        {"meta_group", Severity::kError, report.meta_error + ".",
-         unless_full("If this lasts, check the disk, and that a majority of the servers is running "
-                     "and connected. If all are up and most have lost their record of the cluster, "
-                     "send $JS.API.META.RESCUE in the system account, which gives up the changes "
-                     "that only those servers knew.")});
+                   FixOfMeta(report.meta_error, cluster)});
   }
   for (size_t i = 0; i < std::min(report.offline.size(), kNamedMax); ++i) {
     const OfflineStream& stream = report.offline[i];
     out.push_back({"stream", Severity::kError, stream.Describe() + ".",
-                   unless_full(FixOfOffline(stream, cluster != nullptr))});
+                   UnlessDiskIsFull(cluster, FixOfOffline(stream, cluster != nullptr))});
   }
   if (report.offline.size() > kNamedMax) {
     out.push_back({"stream", Severity::kError, "More streams are not healthy.",
@@ -418,6 +453,7 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
     }
     DiagnoseServers(*cluster, report.diagnoses);
     DiagnoseUnavailable(*cluster, report.diagnoses);
+    DiagnoseMissingReplicas(*cluster, report.diagnoses);
     if (!CheckGroups(*cluster, answers, check) && report.meta_error.empty())
       report.meta_error = kShardIsSilent;
   }

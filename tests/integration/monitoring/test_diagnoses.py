@@ -169,6 +169,22 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     reviver.join()
 
 
+def test_a_replica_that_no_server_could_take_is_reported_until_one_does(cluster):
+    first, _, third = cluster.members
+    for name, replicas in (("S", 3), ("T", 3), ("TWO", 2)):
+        cluster.app.add_stream(name, replicas)
+    assert not diagnoses(first, "missing_replicas")
+    cluster.system.change("SERVER.REMOVE", peer=third.name)
+    found = wait_for_diagnosis(first, "missing_replicas", "More streams lack replicas: 1.")
+    assert "The stream S of account APP has only 2 of its 3 replicas." in found["text"]
+    cluster.wait_for_holders("S", cluster.others(third))
+    third.wipe()
+    third.rename("n4")
+    third.start()
+    wait_for(lambda: not diagnoses(first, "missing_replicas"), "the diagnosis ends")
+    assert third in cluster.peers("S")
+
+
 def test_a_frozen_server_is_found_without_jetstream(start):
     ports = free_port(), free_port()
     one = start(member("n1", ports[0]) + "ping_max: 1\n")

@@ -98,23 +98,26 @@ def fill_disk(member):
     return filler
 
 
+def use_up_logs(client, is_reported):
+    """Leaders refuse publishes for full disks, so updates use up the room that the logs have in advance."""
+    update = {"name": "S", "subjects": ["S.>"], "num_replicas": 3, "metadata": {"padding": BODY.decode()}}
+
+    def attempt():
+        with contextlib.suppress(Unanswered):
+            for _ in range(50):
+                client.answer(client.send("$JS.API.STREAM.UPDATE.S", update), 1)
+        return is_reported()
+    return wait_for(attempt, "the diagnosis")
+
+
 def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(server_command):
     cluster = start_on_small_disks(server_command)
     try:
         cluster.app.add_stream("S")
         followers = cluster.followers("S")
-        [leader] = set(cluster.members) - set(followers)
+        [leader] = cluster.others(*followers)
         fillers = [fill_disk(one) for one in followers]
-        update = {"name": "S", "subjects": ["S.>"], "num_replicas": 3, "metadata": {"padding": BODY.decode()}}
-
-        def is_reported():
-            # The leader refuses publishes now, so updates use up the room that the followers' logs have in advance.
-            with contextlib.suppress(Unanswered):
-                for _ in range(50):
-                    cluster.app.answer(cluster.app.send("$JS.API.STREAM.UPDATE.S", update), 1)
-            return diagnoses(leader, "stream_unavailable")
-
-        [found] = wait_for(is_reported, "the diagnosis")
+        [found] = use_up_logs(cluster.app, lambda: diagnoses(leader, "stream_unavailable"))
         assert found["stream"] == "S" and "No disk space is left on" in found["text"]
         assert all(one.name in found["fix"] for one in followers) and "backup" not in found["fix"]
         assert scrape(leader).sum("martlet_unavailable_streams") == 1
@@ -126,13 +129,26 @@ def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(server_co
         cluster.stop()
 
 
+def test_a_member_with_room_advises_no_rescue_for_the_full_disk_of_another(server_command):
+    cluster = start_on_small_disks(server_command)
+    try:
+        cluster.app.add_stream("S")
+        with_room, full, leader = (*cluster.others(cluster.meta_leader()), cluster.meta_leader())
+        fill_disk(full)
+        use_up_logs(cluster.app, lambda: any("no space" in one["text"] for one in diagnoses(full, "meta_group")))
+        leader.kill()
+        wait_for(lambda: any("Free space" in one["fix"] for one in diagnoses(with_room, "meta_group")), "the advice")
+    finally:
+        cluster.stop()
+
+
 def test_a_follower_at_its_limit_says_that_it_still_stores(server_command):
     cluster = start_cluster(server_command, jetstream="max_file: 1MB")
     try:
         cluster.app.add_stream("S")
         publish_until_refused(cluster.app)
         found = wait_for_diagnosis(cluster.followers("S")[0], "max_file")
-        assert "only for the streams that it leads" in found["text"] and "Refusals" not in found["text"]
+        assert "only to the streams that it leads" in found["text"] and "Refusals" not in found["text"]
     finally:
         cluster.stop()
 
@@ -148,9 +164,11 @@ def test_a_follower_reports_its_full_disk_and_advises_no_rescue(server_command):
             cluster.app.put("S.a", BODY * 8)
         wait_for_diagnosis(follower, "meta_group", "no space left")
         assert "RESCUE" not in follower.get("/diagz").body
-        assert not any(diagnoses(one, "disk_space") for one in cluster.others(follower))
+        for other in cluster.others(follower):
+            wait_for_diagnosis(other, "disk_space", f"The disk of server {follower.name}")
+            assert len(diagnoses(other, "disk_space")) == 1
         filler.unlink()
-        wait_for(lambda: not diagnoses(follower, "disk_space"), "the diagnosis ends")
+        wait_for(lambda: not any(diagnoses(one, "disk_space") for one in cluster.members), "the diagnosis ends")
         cluster.wait_until_healthy()
     finally:
         cluster.stop()

@@ -5,7 +5,7 @@ from server_builds import version_of
 from tls_deployment import Deployment
 from upgrades import upgrade
 
-WARNING = "warning: once all members are upgraded, sync_interval"
+WARNING = "warning: with sync_interval"
 
 
 @pytest.mark.parametrize(("size", "setting", "warns"), [

@@ -68,6 +68,7 @@ def test_an_only_replica_is_not_given_up_for_a_failed_mount(new_cluster, martlet
     first.start()
     first.wait_for_log(KEPT_OUT + "stream 'APP > ONE' may have messages only there")
     assert KEPT_OUT in first.get("/healthz").body
+    assert "RESCUE" not in first.get("/diagz").body
     assert first.upgrade().returncode == 0
     for member in cluster.members:
         client = cluster.client(member)
