@@ -418,6 +418,8 @@ void StepDown(const ApiRequest& request, ApiAnswer& answer) {
   if (ApiError error = Successors(*request.context.engine.cluster, wanted, servers)) {
     return answer.Fail(error);
   }
+  // An impaired server would hand the stream back at once.
+  std::ranges::partition(servers, [&](auto id) { return !replica->succession.IsImpaired(id); });
   if (servers.size() == 1) replica->succession.AwaitSuccessor(servers.front());
   const bool has_begun =
       std::ranges::count(servers, replica->outgoing.successor()) > 0 ||

@@ -19,6 +19,8 @@ class Succession : private ReplicaPart {
   /// Suspends the turn for up to a second while the member on that server is online but cannot lead
   /// yet. After an election, the leader has to learn how far each member is.
   void AwaitSuccessor(ServerId server);
+  /// Its disk is full, or it is cut off from the account's hub; see Engine::SetCutOff().
+  bool IsImpaired(ServerId server) const;
   bool is_wanted() const { return hands_over_to_.has_value(); }
   /// At the end of a turn. It waits for an empty pipeline, so that no entry is in doubt.
   void TryHandOver();
@@ -47,8 +49,6 @@ class Succession : private ReplicaPart {
  private:
   /// 0: there is none. It prefers those that are not impaired, and then those that take a transfer.
   MemberId Successor(ServerId wanted) const;
-  /// Its disk is full, or it is cut off from the account's hub; see Engine::SetCutOff().
-  bool IsImpaired(ServerId server) const;
   void LeaveImpaired();
   /// Null if there is none, or it was not heard of.
   const note::Status* FirstPeer() const;

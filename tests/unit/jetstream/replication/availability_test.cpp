@@ -66,6 +66,24 @@ TEST(Availability, LeadersAndNewStreamsAvoidAFullDisk) {
   EXPECT_EQ(world.Ask("$JS.API.STREAM.PURGE.S").Number("purged"), 3);
 }
 
+TEST(Availability, AStepDownAvoidsAFullDisk) {
+  ClusterWorld world(1, 3);
+  ASSERT_TRUE(world.StartAll());
+  ASSERT_TRUE(CreateStream(world, "S", 3));
+  ClusterWorld::Server& full = world.servers[0];
+  full.disk->set_capacity(24 << 20);
+  world.Pass(4000);
+  for (int round = 0; round < 16; ++round) {
+    const ClusterWorld::Server* const before = world.LeaderOf("S");
+    const uint64_t term = full.Find("S")->group().term();
+    ASSERT_FALSE(world.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S").Has("error"));
+    world.Pass(4000);
+    EXPECT_NE(world.LeaderOf("S"), before);
+    EXPECT_NE(world.LeaderOf("S"), &full);
+    EXPECT_EQ(full.Find("S")->group().term(), term + 1);
+  }
+}
+
 TEST(Availability, ALeaderWithRoomDoesNotFillTheDisksThatItsMajorityNeeds) {
   for (const bool is_other_down : {false, true}) {
     ClusterWorld world(1, 3);
