@@ -129,7 +129,7 @@ metrics::Diagnosis DiagnosePeer(const proto::MemberView& member) {
     return {"missing_route", Severity::kError, text, FixOfRoute(member.error)};
   // No file lists it and no server announces it. If streams need it, member_offline says so.
   return {"missing_route", Severity::kInfo, text,
-          "If that server was stopped on purpose, nothing. Else start it, or check the network."};
+          "Unless that server was stopped on purpose, start it, or check the network."};
 }
 
 void DiagnoseStreamHost(const ClusterSnapshot& cluster, const Options& options, Diagnoses& out) {

@@ -81,12 +81,15 @@ class Absences {
   }
 
   /// Empty if the group can count on that server. Group 0 is the meta group.
-  std::string Of(ServerId server, GroupId group) const {
+  std::string Of(ServerId server, GroupId group, bool in_memory) const {
     const std::string name = ServerName(cluster_, server);
     if (!cluster_.servers().IsOnline(server)) return name + " is offline";
     const auto answer = answers_.find(server);
     if (answer == answers_.end()) return name + " does not answer";
     if (!cluster_.servers().CanLead(server, 0)) return name + " is stopping or cannot write";
+    // The leader of a file stream refuses messages as soon as its majority needs such a disk.
+    if (group != 0 && !in_memory && cluster_.servers().StatusOf(server)->disk_is_full)
+      return name + " has a nearly full disk";
     // An earlier release does not know the question, and only its status tells.
     const auto unhealthy = unhealthy_.find(server);
     const bool is_current =
@@ -109,7 +112,7 @@ void CheckGroup(Cluster& cluster, const Absences& absences, const std::vector<Me
     const ServerId server = raft::ServerOf(member);
     votes |= server == cluster.self();
     if (server == cluster.self()) continue;
-    if (std::string why = absences.Of(server, id); !why.empty())
+    if (std::string why = absences.Of(server, id, group.in_memory); !why.empty())
       group.absences.push_back(std::move(why));
   }
   group.voters = voters.size();

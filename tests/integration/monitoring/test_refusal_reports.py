@@ -1,6 +1,7 @@
 """What a server refuses for a lasting reason is in its log and its diagnoses, with a remedy."""
 import contextlib
 import json
+import os
 import pathlib
 import re
 import resource
@@ -138,6 +139,26 @@ def test_a_member_with_room_advises_no_rescue_for_the_full_disk_of_another(serve
         use_up_logs(cluster.app, lambda: any("no space" in one["text"] for one in diagnoses(full, "meta_group")))
         leader.kill()
         wait_for(lambda: any("Free space" in one["fix"] for one in diagnoses(with_room, "meta_group")), "the advice")
+    finally:
+        cluster.stop()
+
+
+def test_a_member_cannot_stop_if_the_majority_would_need_a_nearly_full_disk(server_command, martlet):
+    cluster = start_on_small_disks(server_command)
+    try:
+        cluster.app.add_stream("S")
+        cluster.app.add_stream("MEMORY", storage="memory")
+        first, _, full = cluster.members
+        assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
+        filler = fill_disk(full)
+        os.truncate(filler, filler.stat().st_size - (10 << 20))
+        wait_for_diagnosis(first, "disk_space")
+        status, text = run(martlet, "can-stop", first, "--ignore-restart")
+        assert status == 2 and "S of account APP needs 2 of its 3 replicas and would have 1: n3 has a nearly" in text
+        assert text.count("nearly full") == 1
+        assert run(martlet, "can-stop", full, "--wait", "30s", "--ignore-restart")[0] == 0
+        filler.unlink()
+        assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
     finally:
         cluster.stop()
 
