@@ -87,7 +87,7 @@ FAULTS = [
     Fault("puback-before-store", "session/mqtt/mqtt_publisher",
           "if (publish.qos == 0) return;\n  has_qos_writes_ = true;",
           "@ if (ON && publish.qos == 1) return mqtt_.SendAck({PacketType::kPuback, publish.packet_id, reason});"),
-    Fault("move-ignores-tags", "jetstream/engine/engine", "return tag.empty() ? context.awaits_move_tags",
+    Fault("move-ignores-tags", "jetstream/engine/input_router", "return tag.empty() ? context.awaits_move_tags",
           "if (ON) return false; @"),
     Fault("source-parks-at-once", "jetstream/move/move_source", "marks_.value().AreKnown()", "ON || @"),
     Fault("half-is-a-quorum", "jetstream/supercluster/name_rules", "return twice > std::ssize(voters)",
