@@ -120,6 +120,8 @@ std::string Escaped(std::string_view text, std::string_view plain) {
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(Url);
+
 std::optional<Url> ParseUrl(std::string_view text) {
   Url url;
   if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return c < ' ' || c == 0x7F; })) {

@@ -5,10 +5,14 @@
 #include <string>
 #include <string_view>
 
+#include "base/value_members.h"
+
 namespace martlet::base {
 
 /// The parts of a server's address. A value.
 struct Url {
+  DECLARE_VALUE_MEMBERS(Url);
+
   std::string scheme;  // in lower case
   bool has_user = false;
   bool has_password = false;

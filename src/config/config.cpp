@@ -46,6 +46,8 @@ void CheckCallout(Reading& reading) {
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(Config);
+
 absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& environment,
                                       const ParseLimits& limits) {
   ReadResult result;

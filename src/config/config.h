@@ -10,6 +10,7 @@
 
 #include <martlet/options.h>
 
+#include "base/value_members.h"
 #include "config/blocks.h"
 #include "config/environment.h"
 #include "config/parser.h"
@@ -27,6 +28,8 @@ struct Need {
 
 /// The whole content of a file. Members that the file does not set keep their defaults.
 struct Config {
+  DECLARE_VALUE_MEMBERS(Config);
+
   Options options;
   std::string digest;  // "sha256:..."
 

@@ -1,17 +1,19 @@
 // The members of JSON objects, named once for reading and writing.
 #pragma once
 
-#include <charconv>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
+
+#include <absl/functional/function_ref.h>
 
 #include "json/reader.h"
 #include "json/writer.h"
@@ -52,6 +54,8 @@ class FieldWriter {
       (*this)(name, value);
     } else if constexpr (requires { value.has_value(); }) {
       if (value) (*this)(name, value);
+    } else if constexpr (requires { value.empty(); }) {
+      if (!value.empty()) (*this)(name, value);
     } else {
       if (!(value == T())) (*this)(name, value);
     }
@@ -85,132 +89,96 @@ class FieldWriter {
     for (const T& value : values) Write(value);
     json_.EndArray();
   }
-  void WriteContainer(const std::map<std::string, std::string>& values) {
-    json_.BeginObject();
-    for (const auto& [name, value] : values) json_.Member(name, std::string_view(value));
-    json_.EndObject();
-  }
+  void WriteContainer(const std::map<std::string, std::string>& values);
 
   json::Writer& json_;
 };
 
-/// Reads an object into `out`. Returns the error, in the words of Go's encoding/json, or an empty
-/// text. Members that are null or missing keep their values.
-template <HasFields T>
-std::string ReadFields(std::string_view text, const ReadingRules& rules, T& out);
-
+/// Reads one member of an object into the field that has its name. Only what depends on the type
+/// of a field is a template, because some hundred types share the rest.
 class FieldReader {
  public:
-  FieldReader(std::string_view name, const json::Value& value, const ReadingRules& rules)
-      : name_(name), value_(value), rules_(rules) {}
+  using Fields = absl::FunctionRef<void(FieldReader&)>;
+
+  /// See ReadFields().
+  static std::string ReadObject(std::string_view text, const ReadingRules& rules, Fields fields);
 
   template <class T>
   void operator()(std::string_view name, T& out) {
-    if (found_ || !json::NameMatches(name_, name)) return;
-    found_ = true;
-    if (value_.kind == json::Kind::kNull) return;
-    if (!Read(value_, out) && wrong_.empty()) {
-      wrong_ = "json: cannot unmarshal " + std::string(json::KindName(value_.kind)) +
-               " into Go struct field " + std::string(name);
-    }
+    if (HasValueFor(name) && !Read(value_, out)) RefuseKind(name);
   }
   template <class T>
   void Optional(std::string_view name, T& out) {
     (*this)(name, out);
   }
 
-  bool found() const { return found_; }
-  const std::string& wrong() const { return wrong_; }
-
  private:
-  template <class T>
+  FieldReader(std::string_view name, const json::Value& value, const ReadingRules& rules,
+              std::string& wrong)
+      : name_(name), value_(value), rules_(rules), wrong_(wrong) {}
+
+  bool HasValueFor(std::string_view field);
+  void RefuseKind(std::string_view field);
+  bool ReadNested(const json::Value& value, Fields fields);
+  /// Returns the position of the value among `names`.
+  std::optional<size_t> ReadName(const json::Value& value, std::span<const std::string_view> names);
+
+  static bool Read(const json::Value& value, std::string& out);
+  static bool Read(const json::Value& value, bool& out);
+  static bool Read(const json::Value& value, int64_t& out);
+  static bool Read(const json::Value& value, uint64_t& out);
+  static bool Read(const json::Value& value, std::map<std::string, std::string>& out);
+  template <std::integral T>
+  static bool Read(const json::Value& value, T& out) {
+    std::conditional_t<std::is_signed_v<T>, int64_t, uint64_t> wide = 0;
+    if (!Read(value, wide) || !std::in_range<T>(wide)) return false;
+    out = static_cast<T>(wide);
+    return true;
+  }
+  template <Named T>
   bool Read(const json::Value& value, T& out) {
-    if constexpr (Named<T>) {
-      return ReadName(value, out);
-    } else if constexpr (HasFields<T>) {
-      if (value.kind != json::Kind::kObject) return false;
-      wrong_ = ReadFields(value.text, rules_, out);
-      return wrong_.empty();
-    } else if constexpr (std::same_as<T, std::string>) {
-      if (value.kind == json::Kind::kString) out = value.text;
-      return value.kind == json::Kind::kString;
-    } else if constexpr (std::same_as<T, bool>) {
-      if (value.kind == json::Kind::kBool) out = value.boolean;
-      return value.kind == json::Kind::kBool;
-    } else if constexpr (std::integral<T>) {
-      if (value.kind != json::Kind::kNumber) return false;
-      const char* const end = value.text.data() + value.text.size();
-      const auto result = std::from_chars(value.text.data(), end, out);
-      return result.ec == std::errc() && result.ptr == end;
-    } else {
-      return ReadContainer(value, out);
-    }
-  }
-  template <class T>
-  bool ReadName(const json::Value& value, T& out) {
-    if (value.kind != json::Kind::kString) return false;
-    const auto& names = NamesOf(out);
-    for (size_t i = 0; i < std::size(names); ++i) {
-      if (names[i] != value.text) continue;
-      out = static_cast<T>(i);
-      return true;
-    }
     if constexpr (requires { DefaultOf(out); }) {
-      out = DefaultOf(out);
-      if (value.text.empty()) return true;
+      if (value.kind == json::Kind::kString && value.text.empty()) {
+        out = DefaultOf(out);
+        return true;
+      }
     }
-    wrong_ = "json: can not unmarshal \"" + std::string(value.text) + "\"";
-    return false;
+    const std::optional<size_t> position = ReadName(value, NamesOf(out));
+    if (position) out = static_cast<T>(*position);
+    return position.has_value();
+  }
+  template <HasFields T>
+  bool Read(const json::Value& value, T& out) {
+    return ReadNested(value, [&](FieldReader& member) { T::Fields(member, out); });
   }
   template <class T>
-  bool ReadContainer(const json::Value& value, std::optional<T>& out) {
+  bool Read(const json::Value& value, std::optional<T>& out) {
     return Read(value, out.emplace());
   }
   template <class T>
-  bool ReadContainer(const json::Value& value, std::vector<T>& out) {
+  bool Read(const json::Value& value, std::vector<T>& out) {
     if (value.kind != json::Kind::kArray) return false;
     out.clear();
-    bool right = true;
-    (void)json::ReadArray(value.text, [&](const json::Value& element) {
-      T one{};
-      if (element.kind != json::Kind::kNull) right = right && Read(element, one);
-      out.push_back(std::move(one));
+    return ReadElements(value, [&](const json::Value& element) {
+      T& one = out.emplace_back();
+      return element.kind == json::Kind::kNull || Read(element, one);
     });
-    return right;
   }
-  bool ReadContainer(const json::Value& value, std::map<std::string, std::string>& out) {
-    if (value.kind != json::Kind::kObject) return false;
-    bool right = true;
-    (void)json::ReadObject(value.text, [&](std::string_view name, const json::Value& element) {
-      right = right && element.kind == json::Kind::kString;
-      if (right) out[std::string(name)] = element.text;
-    });
-    return right;
-  }
+  static bool ReadElements(const json::Value& array,
+                           absl::FunctionRef<bool(const json::Value&)> read);
 
   const std::string_view name_;
   const json::Value& value_;
   const ReadingRules& rules_;
+  std::string& wrong_;
   bool found_ = false;
-  std::string wrong_;
 };
 
+/// Reads an object into `out`. Returns the error, in the words of Go's encoding/json, or an empty
+/// text. Members that are null or missing keep their values.
 template <HasFields T>
 std::string ReadFields(std::string_view text, const ReadingRules& rules, T& out) {
-  std::string wrong;
-  const auto read = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
-    if (!wrong.empty()) return;
-    FieldReader reader(name, value, rules);
-    T::Fields(reader, out);
-    wrong = reader.wrong();
-    if (!reader.found() && rules.strict)
-      wrong = "json: unknown field \"" + std::string(name) + "\"";
-  });
-  if (!read.ok()) return std::string(read.status().message());
-  if (*read != json::Kind::kObject && *read != json::Kind::kNull) {
-    return "json: cannot unmarshal " + std::string(json::KindName(*read)) + " into Go value";
-  }
-  return wrong;
+  return FieldReader::ReadObject(text, rules, [&](FieldReader& member) { T::Fields(member, out); });
 }
 
 /// Appends the object as JSON.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,37 +23,29 @@ inline bool OthersMayBeClosed(const EngineContext& engine) {
   return engine.directory.agreement().all_idle();
 }
 
-/// Returns `answer(engine)` of each shard in the mask, by shard; nothing for one that takes over
-/// three seconds or may be closed. Other shards call a copy of it in a turn of `strand`, perhaps
-/// after this has returned. It suspends the calling turn, unless only the own shard is asked.
+/// Calls `call(engine)` on each shard in the mask, and returns the mask of those that have done so.
+/// A shard that takes over three seconds or may be closed is left out. Other shards call a copy of
+/// it in a turn of `strand`, perhaps after this has returned. It suspends the calling turn, unless
+/// only the own shard is asked.
+uint32_t CallOnShards(EngineContext& engine, const std::function<void(EngineContext&)>& call,
+                      std::string_view strand, uint32_t shards);
+
+/// Returns `answer(engine)` of each shard in the mask, by shard; nothing for one that
+/// CallOnShards() leaves out.
 template <class Answer>
 auto Gather(EngineContext& engine, const Answer& answer, std::string_view strand = kGatherStrand,
             uint32_t shards = kAllShards) {
-  constexpr uint64_t kTimeoutMs = 3000;
-  // Touched only on the asker's shard.
-  struct Replies {
-    std::vector<std::optional<decltype(answer(engine))>> by_shard;
-    size_t awaited = 0;
-  };
-  const auto replies = std::make_shared<Replies>();
-  replies->by_shard.resize(engine.directory.shards());
-  for (unsigned shard = 0; shard < engine.directory.shards(); ++shard) {
-    if (shard == engine.shard || (shards >> shard & 1U) == 0) continue;
-    ++replies->awaited;
-    const auto reply = [=, from = engine.shard](Strand& turn) {
-      turn.engine.Post(from,
-                       [replies, shard, result = answer(turn.engine)](EngineContext& own) mutable {
-                         replies->by_shard[shard] = std::move(result);
-                         --replies->awaited;
-                         own.awaiting.WakeAll();
-                       });
-    };
-    engine.Post(shard, [=](EngineContext& other) { other.strands->Of({}, strand).Post(reply); });
+  using Results = std::vector<std::optional<decltype(answer(engine))>>;
+  // Each shard writes its own element. A late one may do so while this reads the others.
+  const auto written = std::make_shared<Results>(engine.directory.shards());
+  const uint32_t done = CallOnShards(
+      engine, [written, answer](EngineContext& one) { (*written)[one.shard].emplace(answer(one)); },
+      strand, shards);
+  Results results(written->size());
+  for (size_t shard = 0; shard < results.size(); ++shard) {
+    if ((done >> shard & 1U) != 0) results[shard].emplace(*std::move((*written)[shard]));
   }
-  if ((shards >> engine.shard & 1U) != 0) replies->by_shard[engine.shard] = answer(engine);
-  if (replies->awaited > 0)
-    engine.Await(kTimeoutMs, [&] { return replies->awaited == 0 || OthersMayBeClosed(engine); });
-  return std::exchange(replies->by_shard, decltype(replies->by_shard)(engine.directory.shards()));
+  return results;
 }
 
 /// The same for streams: `answer(engine, names)` returns a result for each of the names that belong

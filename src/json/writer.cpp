@@ -8,6 +8,8 @@
 namespace martlet::json {
 namespace {
 
+constexpr size_t kIntegerBytesMax = 20;  // of 64 bits, with the sign
+
 void AppendUnicodeEscape(uint32_t code, std::string& out) {
   out += "\\u";
   for (int shift = 12; shift >= 0; shift -= 4) out += "0123456789abcdef"[(code >> shift) & 0xF];
@@ -112,6 +114,16 @@ void Writer::Value(std::string_view text) {
 void Writer::Value(double number) {
   BeginItem();
   AppendNumber(number, out_);
+}
+
+void Writer::Signed(int64_t number) {
+  char digits[kIntegerBytesMax];
+  Raw({digits, std::to_chars(digits, digits + sizeof digits, number).ptr});
+}
+
+void Writer::Unsigned(uint64_t number) {
+  char digits[kIntegerBytesMax];
+  Raw({digits, std::to_chars(digits, digits + sizeof digits, number).ptr});
 }
 
 void Writer::Raw(std::string_view value) {

@@ -44,8 +44,10 @@ class Writer {
   void Value(T value) {
     if constexpr (std::same_as<T, bool>) {
       Raw(value ? "true" : "false");
+    } else if constexpr (std::signed_integral<T>) {
+      Signed(value);
     } else {
-      Raw(std::to_string(value));
+      Unsigned(value);
     }
   }
   void Value(double number);
@@ -77,6 +79,8 @@ class Writer {
   void Open(char bracket);
   void Close(char bracket);
   void Raw(std::string_view value);
+  void Signed(int64_t number);
+  void Unsigned(uint64_t number);
   void BeginItem();
   void BreakLine();
 

@@ -94,6 +94,10 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(RouteConnect);
+
+DEFINE_VALUE_MEMBERS(RouteInfo);
+
 void WriteRouteInfo(const RouteInfo& info, std::string& out) {
   WriteInfo(info, Of::kSelf, " \r\n", out);
 }

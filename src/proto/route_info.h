@@ -9,6 +9,8 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include "base/value_members.h"
+
 namespace martlet::proto {
 
 /// Cluster permissions for one direction. If both are empty, everything may pass.
@@ -24,6 +26,8 @@ struct SubjectLists {
 ///
 /// Source:     docs/internals/spec/route-protocol.md section 3; reference Info.
 struct RouteInfo {
+  DECLARE_VALUE_MEMBERS(RouteInfo);
+
   std::string server_id;    // always
   std::string server_name;  // always
   std::string version;      // always
@@ -177,6 +181,8 @@ InterestCheck ReadInterestCheck(std::string_view text);
 /// The CONNECT of a server that opened a connection. Source: docs/internals/spec/route-protocol.md
 /// section 2.
 struct RouteConnect {
+  DECLARE_VALUE_MEMBERS(RouteConnect);
+
   bool echo = true;
   bool verbose = false;
   bool pedantic = false;

@@ -12,7 +12,9 @@ namespace martlet::resolver {
 namespace {
 
 AccountJwt Faulty(AccountJwt::Fault fault, std::string_view error, std::string_view account = {}) {
-  AccountJwt result = {.fault = fault, .error = std::string(error)};
+  AccountJwt result;
+  result.fault = fault;
+  result.error = std::string(error);
   if (IsAccountKey(account)) result.definition.options.name = account;
   return result;
 }
@@ -213,6 +215,8 @@ void ReadVersion2(const ClaimObject& nats, accounts::Definition& account, Findin
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(AccountJwt);
+
 AccountJwt ReadAccount(const auth::Jwt& jwt, auth::Signatures signatures) {
   using Fault = AccountJwt::Fault;
   if (!IsAccountKey(jwt.subject)) {
@@ -220,7 +224,8 @@ AccountJwt ReadAccount(const auth::Jwt& jwt, auth::Signatures signatures) {
                                          ? auth::kNoPostQuantumKeys
                                          : "subject is not an account public key");
   }
-  AccountJwt result = {.not_before = jwt.not_before};
+  AccountJwt result;
+  result.not_before = jwt.not_before;
   accounts::Definition& account = result.definition;
   account.options.name = jwt.subject;
   account.claims = {.issuer = jwt.issuer,

@@ -7,6 +7,7 @@
 
 #include "accounts/version.h"
 #include "auth/jwt.h"
+#include "base/value_members.h"
 #include "resolver/trust.h"
 
 namespace martlet::resolver {
@@ -14,6 +15,8 @@ namespace martlet::resolver {
 /// An account's JWT after all checks but those of its own times: one that has expired still
 /// replaces an older one.
 struct AccountJwt {
+  DECLARE_VALUE_MEMBERS(AccountJwt);
+
   enum class Fault : uint8_t { kNone, kMalformed, kUntrusted, kInvalid };
 
   bool ok() const { return fault == Fault::kNone; }

@@ -135,7 +135,9 @@ absl::Status Store::Scan(bool all, int64_t now, absl::FunctionRef<void(AccountJw
     }
     AccountJwt jwt = DecodeAccount(base::Trim(*token), operators_, kAnyTime);
     if (jwt.ok() && jwt.account() != account) {
-      jwt = {.fault = AccountJwt::Fault::kInvalid, .error = "it is the JWT of another account"};
+      jwt = {};
+      jwt.fault = AccountJwt::Fault::kInvalid;
+      jwt.error = "it is the JWT of another account";
     }
     jwt.definition.options.name = account;
     take(std::move(jwt));

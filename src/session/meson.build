@@ -9,6 +9,7 @@ session_cold_sources = files(
   'client/client_faults.cpp',
   'client/client_handover.cpp',
   'client/client_identity.cpp',
+  'client/client_informer.cpp',
   'client/client_refusals.cpp',
   'exported_tls.cpp',
   'gateway/early_reads.cpp',
@@ -18,6 +19,7 @@ session_cold_sources = files(
   'gateway/unmatched_messages.cpp',
   'interest/imports.cpp',
   'interest/downlink_sums.cpp',
+  'interest/inherited_interest.cpp',
   'interest/leaf_board.cpp',
   'interest/leaf_traffic.cpp',
   'interest/shadows.cpp',
@@ -40,7 +42,6 @@ session_cold_sources = files(
   'system/user_info.cpp') + login_sources + leaf_link_cold_sources
 
 session_sources = files(
-  'client/client_informer.cpp',
   'client/client_pinger.cpp',
   'client/client_publisher.cpp',
   'client/failover_hold.cpp',
@@ -55,7 +56,6 @@ session_sources = files(
   'gateway/gateway_session.cpp',
   'gateway/reply_router.cpp',
   'interest/local_interest.cpp',
-  'interest/inherited_interest.cpp',
   'interest/leaf_publisher.cpp',
   'interest/peer_interest.cpp',
   'output_watch.cpp',

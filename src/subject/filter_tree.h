@@ -1,117 +1,55 @@
 // Values under filters, for one thread. Pure.
 #pragma once
 
-#include <algorithm>
+#include <bit>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/container/inlined_vector.h>
+#include <absl/functional/function_ref.h>
 
 #include "base/hash.h"
-#include "subject/subject.h"
 
 namespace martlet::subject {
 
-/// Finds the values whose filters match a subject or overlap a filter, without visiting the others.
-/// Nothing recurses, because clients choose the number of tokens.
-///
-/// Thread: one. A visitor must not change the tree.
-template <class Value>
-class FilterTree {
+/// What every FilterTree consists of, whatever the type of its values.
+class FilterNodes {
  public:
-  FilterTree() = default;
-  ~FilterTree() {
-    std::vector<std::unique_ptr<Node>> left;
-    TakeChildren(root_, left);
-    while (!left.empty()) {
-      const std::unique_ptr<Node> node = std::move(left.back());
-      left.pop_back();
-      TakeChildren(*node, left);
-    }
-  }
-  FilterTree(const FilterTree&) = delete;
-  FilterTree& operator=(const FilterTree&) = delete;
+  FilterNodes();
+  ~FilterNodes();
+  FilterNodes(const FilterNodes&) = delete;
+  FilterNodes& operator=(const FilterNodes&) = delete;
 
   bool empty() const { return root_.empty(); }
-
-  void Add(std::string_view filter, Value value) {
-    Node* node = &root_;
-    ForEachBranch(filter, [&](std::string_view token) {
-      std::unique_ptr<Node>& child = token == "*" ? node->any : node->literals[token];
-      if (child == nullptr) child = std::make_unique<Node>();
-      node = child.get();
-    });
-    (HasTail(filter) ? node->tails : node->values).push_back(value);
-  }
-
-  /// REQUIRES: the value was added under this filter.
-  void Remove(std::string_view filter, Value value) {
-    std::vector<std::pair<Node*, std::string_view>> path;
-    Node* node = &root_;
-    ForEachBranch(filter, [&](std::string_view token) {
-      path.emplace_back(node, token);
-      node = (token == "*" ? node->any : node->literals.find(token)->second).get();
-    });
-    std::vector<Value>& values = HasTail(filter) ? node->tails : node->values;
-    *std::find(values.begin(), values.end(), value) = values.back();
-    values.pop_back();
-    for (; !path.empty() && node->empty(); path.pop_back()) {
-      node = path.back().first;
-      if (path.back().second == "*") {
-        node->any.reset();
-      } else {
-        node->literals.erase(path.back().second);
-      }
-    }
-  }
-
-  /// Calls `visit(value)` once for each filter that matches, until it returns false. Returns false
-  /// if it was stopped.
+  void Add(std::string_view filter, uint64_t value);
+  void Remove(std::string_view filter, uint64_t value);
+  /// A template, because it runs for messages.
   template <class Visit>
-  bool ForEachMatching(std::string_view subject, Visit&& visit) const {
+  bool ForEachMatching(std::string_view subject, Visit visit) const {
     return Walk<false>(subject, visit);
   }
-  /// The same for the filters that share a subject with this one.
-  template <class Visit>
-  bool ForEachOverlapping(std::string_view filter, Visit&& visit) const {
-    return Walk<true>(filter, visit);
-  }
+  bool ForEachOverlapping(std::string_view filter, absl::FunctionRef<bool(uint64_t)> visit) const;
 
  private:
   struct Node {
     absl::flat_hash_map<std::string, std::unique_ptr<Node>, base::TextHash, std::equal_to<>>
         literals;
-    std::unique_ptr<Node> any;  // `*`
-    std::vector<Value> values;  // of filters that end here
-    std::vector<Value> tails;   // of filters that go on with `>`
+    std::unique_ptr<Node> any;     // `*`
+    std::vector<uint64_t> values;  // of filters that end here
+    std::vector<uint64_t> tails;   // of filters that go on with `>`
 
     bool empty() const {
       return literals.empty() && any == nullptr && values.empty() && tails.empty();
     }
   };
-
-  static bool HasTail(std::string_view filter) { return filter == ">" || filter.ends_with(".>"); }
-
-  template <class Each>
-  static void ForEachBranch(std::string_view filter, Each&& each) {
-    if (filter == ">") return;
-    if (HasTail(filter)) filter.remove_suffix(2);
-    ForEachToken(filter, [&](std::string_view token) {
-      each(token);
-      return true;
-    });
-  }
-
-  static void TakeChildren(Node& node, std::vector<std::unique_ptr<Node>>& into) {
-    for (auto& [token, child] : node.literals) into.push_back(std::move(child));
-    if (node.any != nullptr) into.push_back(std::move(node.any));
-  }
 
   template <bool kWildcards, class Visit>
   bool Walk(std::string_view text, Visit& visit) const {
@@ -122,7 +60,7 @@ class FilterTree {
       const Node& node = *open.back().first;
       const size_t at = open.back().second;
       open.pop_back();
-      for (const Value& value : at == kEnd ? node.values : node.tails) {
+      for (const uint64_t value : at == kEnd ? node.values : node.tails) {
         if (!visit(value)) return false;
       }
       if (at == kEnd || (node.any == nullptr && node.literals.empty())) continue;
@@ -144,6 +82,52 @@ class FilterTree {
   }
 
   Node root_;
+};
+
+/// Finds the values whose filters match a subject or overlap a filter, without visiting the others.
+/// Nothing recurses, because clients choose the number of tokens.
+///
+/// Thread: one. A visitor must not change the tree.
+template <class Value>
+class FilterTree {
+  static_assert(std::is_integral_v<Value> || std::is_pointer_v<Value>);
+
+ public:
+  bool empty() const { return nodes_.empty(); }
+
+  void Add(std::string_view filter, Value value) { nodes_.Add(filter, Pack(value)); }
+  /// REQUIRES: the value was added under this filter.
+  void Remove(std::string_view filter, Value value) { nodes_.Remove(filter, Pack(value)); }
+
+  /// Calls `visit(value)` once for each filter that matches, until it returns false. Returns false
+  /// if it was stopped.
+  template <class Visit>
+  bool ForEachMatching(std::string_view subject, Visit&& visit) const {
+    return nodes_.ForEachMatching(subject, [&](uint64_t word) { return visit(Unpack(word)); });
+  }
+  /// The same for the filters that share a subject with this one.
+  template <class Visit>
+  bool ForEachOverlapping(std::string_view filter, Visit&& visit) const {
+    return nodes_.ForEachOverlapping(filter, [&](uint64_t word) { return visit(Unpack(word)); });
+  }
+
+ private:
+  static uint64_t Pack(Value value) {
+    if constexpr (std::is_pointer_v<Value>) {
+      return std::bit_cast<uint64_t>(value);
+    } else {
+      return static_cast<uint64_t>(value);
+    }
+  }
+  static Value Unpack(uint64_t word) {
+    if constexpr (std::is_pointer_v<Value>) {
+      return std::bit_cast<Value>(word);
+    } else {
+      return static_cast<Value>(word);
+    }
+  }
+
+  FilterNodes nodes_;
 };
 
 }  // namespace martlet::subject

@@ -1,6 +1,7 @@
 subject_lib = static_library('subject',
   'bucket_array.cpp',
   'filter.cpp',
+  'filter_tree.cpp',
   'generations.cpp',
   'match_cache.cpp',
   'node_pool.cpp',

@@ -26,8 +26,9 @@ namespace {
 
 void Parse(std::string_view text) {
   for (const char* const key : {kOrderByKey, kOrderWindowKey, kDeadLetterKey}) {
-    ConsumerConfig config = {.ack_policy = AckPolicy::kExplicit,
-                             .metadata = {{kOrderByKey, "subject"}}};
+    ConsumerConfig config;
+    config.ack_policy = AckPolicy::kExplicit;
+    config.metadata = {{kOrderByKey, "subject"}};
     config.metadata[key] = text;
     QueueSettings settings;
     std::string buffer;

@@ -147,8 +147,9 @@ void AccountResolver::FetchUrl(const std::string& account) {
                      operators = std::vector(trusted.begin(), trusted.end()),
                      due_ns = base::MonotonicNanoseconds() + timeout_ms_ * 1'000'000] {
     const absl::StatusOr<std::string> token = url->Fetch(account, due_ns);
-    resolver::AccountJwt jwt = {.fault = resolver::AccountJwt::Fault::kMalformed,
-                                .error = std::string(token.status().message())};
+    resolver::AccountJwt jwt;
+    jwt.fault = resolver::AccountJwt::Fault::kMalformed;
+    jwt.error = std::string(token.status().message());
     if (token.ok()) jwt = resolver::DecodeAccount(*token, operators, SecondsNow());
     return
         [this, account, fetched = std::move(jwt)]() mutable { Take(account, std::move(fetched)); };

@@ -53,7 +53,8 @@ std::vector<std::string> CheckOnCluster(Cluster& cluster, const Account& account
   const auto check = [&](const PlannedStream& stream) -> std::string {
     const StreamKey key = {account.name(), stream.name};
     const auto present = cluster.state().Find(key);
-    Assignment trial = present != nullptr ? *present : Assignment{.key = key};
+    Assignment trial = present != nullptr ? *present : Assignment();
+    trial.key = key;
     trial.config.storage = stream.storage;
     trial.config.replicas = std::max<int64_t>(stream.replicas, 1);
     trial.config.max_bytes = stream.max_bytes;

@@ -64,7 +64,8 @@ void WriteConsumerPage(Cluster& cluster, const Replica& replica, std::string_vie
 
 // A meta leader that has just lost its majority can tell which new streams lack their servers too.
 ApiError RefuseCreation(Cluster& cluster, const StreamKey& key, std::string_view request) {
-  Assignment trial = {.key = key};
+  Assignment trial;
+  trial.key = key;
   if (!cluster.meta_leader().has_just_led() || cluster.state().Find(key) != nullptr ||
       !ReadFields(request, {.strict = false}, trial.config).empty() || trial.config.replicas <= 1)
     return NoCluster();
@@ -166,8 +167,10 @@ void CreateInCluster(const ApiRequest& request, StreamConfig config, bool pedant
     return LeaveToLeader(request, *present, answer);
   }
   if (DeferForServers(request, config.replicas, answer)) return;
-  Assignment stream = {
-      .key = KeyOf(request), .created_ns = request.context.now(), .config = std::move(config)};
+  Assignment stream;
+  stream.key = KeyOf(request);
+  stream.created_ns = request.context.now();
+  stream.config = std::move(config);
   ApiError error = request.account.CheckRoomInCluster(stream.config);
   if (!error) error = cluster.servers().PlaceNew(stream);
   if (!error) error = Assign(cluster, stream);

@@ -208,7 +208,10 @@ std::string Consumer::StateText(bool& change) const {
 }
 
 ConsumerRecord Consumer::Record() const {
-  ConsumerRecord record = {.name = name_, .created_ns = created_ns_, .config = config_};
+  ConsumerRecord record;
+  record.name = name_;
+  record.created_ns = created_ns_;
+  record.config = config_;
   if (queue_ != nullptr) record.queue = queue_->Record(nullptr);
   cursor_.Record(record);
   acks_.Record(record);

@@ -196,6 +196,51 @@ ApiError CheckPriorities(const ConsumerConfig& config) {
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(ConsumerConfig);
+
+template <class F, class Self>
+void ConsumerConfig::Fields(F& field, Self& self) {
+  field.Optional("durable_name", self.durable);
+  field.Optional("name", self.name);
+  field.Optional("description", self.description);
+  field("deliver_policy", self.deliver_policy);
+  field.Optional("opt_start_seq", self.start_sequence);
+  field.Optional("opt_start_time", self.start_time);
+  field("ack_policy", self.ack_policy);
+  field.Optional("ack_wait", self.ack_wait_ns);
+  field.Optional("max_deliver", self.max_deliver);
+  field.Optional("backoff", self.backoff_ns);
+  field.Optional("filter_subject", self.filter);
+  field.Optional("filter_subjects", self.filters);
+  field("replay_policy", self.replay_policy);
+  field.Optional("rate_limit_bps", self.rate_limit_bps);
+  field.Optional("sample_freq", self.sample_frequency);
+  field.Optional("max_waiting", self.max_waiting);
+  field.Optional("max_ack_pending", self.max_ack_pending);
+  field.Optional("flow_control", self.flow_control);
+  field.Optional("headers_only", self.headers_only);
+  field.Optional("max_batch", self.max_batch);
+  field.Optional("max_expires", self.max_expires_ns);
+  field.Optional("max_bytes", self.max_request_bytes);
+  field.Optional("deliver_subject", self.deliver_subject);
+  field.Optional("deliver_group", self.deliver_group);
+  field.Optional("idle_heartbeat", self.heartbeat_ns);
+  field.Optional("inactive_threshold", self.inactive_threshold_ns);
+  field("num_replicas", self.replicas);
+  field.Optional("mem_storage", self.memory_storage);
+  field.Optional("direct", self.direct);
+  field.Optional("sourcing", self.sourcing);
+  field.Optional("metadata", self.metadata);
+  field.Optional("pause_until", self.pause_until);
+  field.Optional("priority_groups", self.priority_groups);
+  field.Optional("priority_policy", self.priority_policy);
+  field.Optional("priority_timeout", self.priority_timeout_ns);
+}
+template void ConsumerConfig::Fields(FieldReader&, ConsumerConfig&);
+template void ConsumerConfig::Fields(FieldWriter&, const ConsumerConfig&);
+
+bool ConsumerConfig::operator==(const ConsumerConfig&) const = default;
+
 // Those that Followers makes have neither flag.
 bool IsForFollower(const ConsumerConfig& config) {
   return config.direct || config.sourcing ||

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/value_members.h"
 #include "jetstream/api_error.h"
 #include "jetstream/fields.h"
 #include "jetstream/settings.h"
@@ -48,6 +49,8 @@ constexpr std::array<std::string_view, 4> NamesOf(PriorityPolicy) {
 /// Source: docs/internals/spec/jetstream-consumers.md section 1.
 struct ConsumerConfig {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(ConsumerConfig);
+
   std::string durable;
   std::string name;
   std::string description;
@@ -85,44 +88,8 @@ struct ConsumerConfig {
   int64_t priority_timeout_ns = 0;
 
   template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field.Optional("durable_name", self.durable);
-    field.Optional("name", self.name);
-    field.Optional("description", self.description);
-    field("deliver_policy", self.deliver_policy);
-    field.Optional("opt_start_seq", self.start_sequence);
-    field.Optional("opt_start_time", self.start_time);
-    field("ack_policy", self.ack_policy);
-    field.Optional("ack_wait", self.ack_wait_ns);
-    field.Optional("max_deliver", self.max_deliver);
-    field.Optional("backoff", self.backoff_ns);
-    field.Optional("filter_subject", self.filter);
-    field.Optional("filter_subjects", self.filters);
-    field("replay_policy", self.replay_policy);
-    field.Optional("rate_limit_bps", self.rate_limit_bps);
-    field.Optional("sample_freq", self.sample_frequency);
-    field.Optional("max_waiting", self.max_waiting);
-    field.Optional("max_ack_pending", self.max_ack_pending);
-    field.Optional("flow_control", self.flow_control);
-    field.Optional("headers_only", self.headers_only);
-    field.Optional("max_batch", self.max_batch);
-    field.Optional("max_expires", self.max_expires_ns);
-    field.Optional("max_bytes", self.max_request_bytes);
-    field.Optional("deliver_subject", self.deliver_subject);
-    field.Optional("deliver_group", self.deliver_group);
-    field.Optional("idle_heartbeat", self.heartbeat_ns);
-    field.Optional("inactive_threshold", self.inactive_threshold_ns);
-    field("num_replicas", self.replicas);
-    field.Optional("mem_storage", self.memory_storage);
-    field.Optional("direct", self.direct);
-    field.Optional("sourcing", self.sourcing);
-    field.Optional("metadata", self.metadata);
-    field.Optional("pause_until", self.pause_until);
-    field.Optional("priority_groups", self.priority_groups);
-    field.Optional("priority_policy", self.priority_policy);
-    field.Optional("priority_timeout", self.priority_timeout_ns);
-  }
-  friend bool operator==(const ConsumerConfig&, const ConsumerConfig&) = default;
+  static void Fields(F& field, Self& self);
+  bool operator==(const ConsumerConfig&) const;
 
   bool is_push() const { return !deliver_subject.empty(); }
   /// Whether its subscriber may be a stream instead of a client.

@@ -66,7 +66,9 @@ class ClusterStreams final : public StreamRegistry {
   }
 
   ApiError CheckPlacement(const Account& account, const StreamConfig& config) const override {
-    Assignment trial = {.key = {account.name(), config.name}, .config = config};
+    Assignment trial;
+    trial.key = {account.name(), config.name};
+    trial.config = config;
     return ClusterOf(account).servers().MakePlacer().Place(trial);
   }
 

@@ -28,7 +28,9 @@ ConsumerRecord WithoutQueue(const ConsumerRecord& record) {
   ReadKeyList(record.queue->keys, [&](uint64_t sequence, KeyHash /*key*/) {
     if (!out.contains(sequence)) last = std::min(last, sequence - 1);
   });
-  ConsumerRecord plain = {.delivered = {record.delivered.front(), last}, .floor = record.floor};
+  ConsumerRecord plain;
+  plain.delivered = {record.delivered.front(), last};
+  plain.floor = record.floor;
   auto delivery = static_cast<int64_t>(record.floor.front());
   for (size_t at = 0; at < record.pending.size(); at += 3) {
     if (std::cmp_greater(record.pending[at], last)) break;

@@ -32,6 +32,8 @@ int64_t CountStreamsOn(ServerId server, const MetaState::Streams& streams) {
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(Assignment);
+
 bool ServerRecord::HasTag(const std::string& tag) const {
   return std::ranges::any_of(
       tags, [&](const std::string& own) { return absl::EqualsIgnoreCase(own, tag); });

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/value_members.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/shared/cluster_catalogs.h"
 #include "jetstream/shared/stream_directory.h"
@@ -105,6 +106,8 @@ struct FormerFollower {
 /// step, and reports what it has reached.
 struct Assignment {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(Assignment);
+
   StreamKey key;
   int64_t created_ns = 0;  // tells it from an earlier stream of the name
   StreamConfig config;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/value_members.h"
 #include "jetstream/consumer/consumer_config.h"
 #include "jetstream/consumer/key_list.h"
 #include "jetstream/consumer/pull_requests.h"
@@ -58,6 +59,8 @@ struct QueueRecord {
 /// A consumer with its position.
 struct ConsumerRecord {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(ConsumerRecord);
+
   std::string name;
   int64_t created_ns = 0;
   ConsumerConfig config;
@@ -190,14 +193,7 @@ struct LossRecord {
   uint64_t noticed_behind = 0;  // the last sequence of the stream at that time
 
   /// Where there is no room, earlier losses give way.
-  void Add(const std::vector<uint64_t>& lost, uint64_t lost_bytes, uint64_t last_sequence) {
-    sequences.insert(sequences.begin(), lost.begin(), lost.end());
-    sequences.resize(std::min(sequences.size(), kSequencesMax));
-    std::ranges::sort(sequences);
-    sequences.erase(std::unique(sequences.begin(), sequences.end()), sequences.end());
-    bytes += lost_bytes;
-    noticed_behind = last_sequence;
-  }
+  void Add(const std::vector<uint64_t>& lost, uint64_t lost_bytes, uint64_t last_sequence);
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
     field("sequences", self.sequences);
@@ -209,6 +205,8 @@ struct LossRecord {
 /// All state of a replica besides its messages and its configuration, as of one entry.
 struct ReplicaRecord {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(ReplicaRecord);
+
   MemberRecord member = {};
   // The meta state that has named this member. No earlier one may remove it.
   raft::GroupId meta_group = 0;

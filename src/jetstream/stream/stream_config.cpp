@@ -236,6 +236,59 @@ int RequiredApiLevel(const StreamConfig& config) {
 
 }  // namespace
 
+DEFINE_VALUE_MEMBERS(StreamSource);
+
+DEFINE_VALUE_MEMBERS(StreamConfig);
+
+template <class F, class Self>
+void StreamConfig::Fields(F& field, Self& self) {
+  field("name", self.name);
+  field.Optional("description", self.description);
+  field.Optional("subjects", self.subjects);
+  field("retention", self.retention);
+  field("max_consumers", self.max_consumers);
+  field("max_msgs", self.max_messages);
+  field("max_bytes", self.max_bytes);
+  field("max_age", self.max_age_ns);
+  field("max_msgs_per_subject", self.max_messages_per_subject);
+  field.Optional("max_msg_size", self.max_message_bytes);
+  field("discard", self.discard);
+  field("storage", self.storage);
+  field("num_replicas", self.replicas);
+  field.Optional("no_ack", self.no_ack);
+  field.Optional("duplicate_window", self.duplicate_window_ns);
+  field.Optional("placement", self.placement);
+  field.Optional("mirror", self.mirror);
+  field.Optional("sources", self.sources);
+  field("compression", self.compression);
+  field.Optional("first_seq", self.first_sequence);
+  field.Optional("subject_transform", self.transform);
+  field.Optional("republish", self.republish);
+  field("allow_direct", self.allow_direct);
+  field("mirror_direct", self.mirror_direct);
+  field.Optional("discard_new_per_subject", self.discard_new_per_subject);
+  field("sealed", self.sealed);
+  field("deny_delete", self.deny_delete);
+  field("deny_purge", self.deny_purge);
+  field("allow_rollup_hdrs", self.allow_rollup);
+  field("consumer_limits", self.consumer_limits);
+  field("allow_msg_ttl", self.allow_message_ttl);
+  field.Optional("subject_delete_marker_ttl", self.marker_ttl_ns);
+  field.Optional("allow_msg_counter", self.allow_counter);
+  field.Optional("allow_atomic", self.allow_atomic);
+  field.Optional("allow_msg_schedules", self.allow_schedules);
+  field.Optional("persist_mode", self.persist_mode);
+  field.Optional("allow_batched", self.allow_batched);
+  field.Optional("metadata", self.metadata);
+  field.Optional("martlet_move", self.move);
+  field.Optional("martlet_homes", self.homes);
+  field.Optional("martlet_replacement", self.replacement);
+}
+template void StreamConfig::Fields(FieldReader&, StreamConfig&);
+template void StreamConfig::Fields(FieldWriter&, const StreamConfig&);
+
+bool StreamConfig::operator==(const StreamConfig&) const = default;
+
 std::vector<std::string> IgnoredSettings(const StreamConfig& config, std::string_view why_no_direct,
                                          bool is_placed) {
   std::vector<std::string> ignored;

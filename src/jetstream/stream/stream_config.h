@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/value_members.h"
 #include "jetstream/api_error.h"
 #include "jetstream/fields.h"
 #include "jetstream/settings.h"
@@ -122,6 +123,8 @@ struct SourceConsumer {
 /// The origin of a mirror or source. Messages that match no transform are not copied.
 struct StreamSource {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(StreamSource);
+
   std::string name;
   uint64_t start_sequence = 0;
   std::string start_time;
@@ -152,6 +155,8 @@ struct StreamSource {
 /// Source: docs/internals/spec/jetstream-api.md section 3.
 struct StreamConfig {
   using IsObject = void;
+  DECLARE_VALUE_MEMBERS(StreamConfig);
+
   std::string name;
   std::string description;
   std::vector<std::string> subjects;
@@ -216,50 +221,8 @@ struct StreamConfig {
   int64_t local_max_bytes() const { return max_bytes <= 0 || offloads() ? 0 : max_bytes; }
 
   template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("name", self.name);
-    field.Optional("description", self.description);
-    field.Optional("subjects", self.subjects);
-    field("retention", self.retention);
-    field("max_consumers", self.max_consumers);
-    field("max_msgs", self.max_messages);
-    field("max_bytes", self.max_bytes);
-    field("max_age", self.max_age_ns);
-    field("max_msgs_per_subject", self.max_messages_per_subject);
-    field.Optional("max_msg_size", self.max_message_bytes);
-    field("discard", self.discard);
-    field("storage", self.storage);
-    field("num_replicas", self.replicas);
-    field.Optional("no_ack", self.no_ack);
-    field.Optional("duplicate_window", self.duplicate_window_ns);
-    field.Optional("placement", self.placement);
-    field.Optional("mirror", self.mirror);
-    field.Optional("sources", self.sources);
-    field("compression", self.compression);
-    field.Optional("first_seq", self.first_sequence);
-    field.Optional("subject_transform", self.transform);
-    field.Optional("republish", self.republish);
-    field("allow_direct", self.allow_direct);
-    field("mirror_direct", self.mirror_direct);
-    field.Optional("discard_new_per_subject", self.discard_new_per_subject);
-    field("sealed", self.sealed);
-    field("deny_delete", self.deny_delete);
-    field("deny_purge", self.deny_purge);
-    field("allow_rollup_hdrs", self.allow_rollup);
-    field("consumer_limits", self.consumer_limits);
-    field("allow_msg_ttl", self.allow_message_ttl);
-    field.Optional("subject_delete_marker_ttl", self.marker_ttl_ns);
-    field.Optional("allow_msg_counter", self.allow_counter);
-    field.Optional("allow_atomic", self.allow_atomic);
-    field.Optional("allow_msg_schedules", self.allow_schedules);
-    field.Optional("persist_mode", self.persist_mode);
-    field.Optional("allow_batched", self.allow_batched);
-    field.Optional("metadata", self.metadata);
-    field.Optional("martlet_move", self.move);
-    field.Optional("martlet_homes", self.homes);
-    field.Optional("martlet_replacement", self.replacement);
-  }
-  friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
+  static void Fields(F& field, Self& self);
+  bool operator==(const StreamConfig&) const;
 };
 
 /// As clients see it, who may pass it on to a server that refuses unknown fields.

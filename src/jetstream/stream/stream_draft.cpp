@@ -80,12 +80,13 @@ std::string StreamDraft::Add(std::string_view name, int64_t created_ns, Consumer
   ApiError error = FillIn(settings, {}, config_, false, config);
   if (!error) error = Check(settings, {}, config_, config);
   if (error) return "is not valid here: " + error.text;
-  ConsumerRecord record = {.name = std::string(name),
-                           .created_ns = created_ns,
-                           .config = std::move(config),
-                           .next = state.delivered.stream + 1,
-                           .delivered = {state.delivered.consumer, state.delivered.stream},
-                           .floor = {state.floor.consumer, state.floor.stream}};
+  ConsumerRecord record;
+  record.name = std::string(name);
+  record.created_ns = created_ns;
+  record.config = std::move(config);
+  record.next = state.delivered.stream + 1;
+  record.delivered = {state.delivered.consumer, state.delivered.stream};
+  record.floor = {state.floor.consumer, state.floor.stream};
   for (const archive::ConsumerState::Pending& one : state.pending) {
     record.pending.insert(record.pending.end(), {static_cast<int64_t>(one.sequence),
                                                  static_cast<int64_t>(one.delivery), one.time_ns});

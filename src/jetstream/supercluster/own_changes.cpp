@@ -19,7 +19,10 @@ ApiError ApplyInCluster(EngineContext& engine, const OwnChange& change) {
     ++stream.config_version;
     return Assign(cluster, std::move(stream));
   }
-  Assignment stream = {.key = change.key, .created_ns = change.created_ns, .config = *change.after};
+  Assignment stream;
+  stream.key = change.key;
+  stream.created_ns = change.created_ns;
+  stream.config = *change.after;
   ApiError error = engine.find_account(change.key.account)->CheckRoomInCluster(stream.config);
   if (!error) error = cluster.servers().PlaceNew(stream);
   return error ? error : Assign(cluster, std::move(stream));

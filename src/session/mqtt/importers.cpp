@@ -23,8 +23,9 @@ void Importers::Index() {
     if (version.routing == nullptr) return;
     for (const accounts::LinkPointer& link : version.routing->streams) {
       auto& tree = by_exporter_[link->exporter()];
-      if (tree == nullptr) tree = std::make_unique<subject::FilterTree<Importer>>();
-      tree->Add(link->remote(), {version.id, link.get()});
+      if (tree == nullptr) tree = std::make_unique<subject::FilterTree<size_t>>();
+      tree->Add(link->remote(), importers_.size());
+      importers_.push_back({version.id, link.get()});
     }
   });
 }
@@ -97,7 +98,8 @@ std::vector<Importers::Copy> Importers::CopiesOf(AccountId account, std::string_
   const bool exports = context_.versions.ExportsStreams(account);
   if (exports && !is_indexed_) Index();
   if (const auto found = by_exporter_.find(account); exports && found != by_exporter_.end()) {
-    found->second->ForEachMatching(subject, [&](const Importer& importer) {
+    found->second->ForEachMatching(subject, [&](size_t position) {
+      const Importer& importer = importers_[position];
       copies.push_back({importer.account, std::string(importer.link->ToLocal(subject, buffer))});
       return true;
     });

@@ -50,6 +50,7 @@ class Importers {
     silent_.insert(account);
   }
   void OnAccountsChanged() {
+    importers_.clear();
     by_exporter_.clear();
     is_indexed_ = false;
   }
@@ -58,7 +59,6 @@ class Importers {
   struct Importer {
     AccountId account;
     const accounts::Link* link;
-    friend bool operator==(const Importer&, const Importer&) = default;
   };
 
   void Index();
@@ -68,7 +68,9 @@ class Importers {
   ShardContext& context_;
   MqttBus& bus_;
   bool is_indexed_ = false;
-  absl::flat_hash_map<AccountId, std::unique_ptr<subject::FilterTree<Importer>>> by_exporter_;
+  std::vector<Importer> importers_;
+  // Positions in `importers_`.
+  absl::flat_hash_map<AccountId, std::unique_ptr<subject::FilterTree<size_t>>> by_exporter_;
   absl::flat_hash_map<AccountId, Streams> with_streams_;
   absl::flat_hash_set<AccountId> silent_;
 };

@@ -33,7 +33,10 @@ inline Settings Listing(const std::string& name, Texts urls, Settings settings =
 }
 
 inline proto::RouteInfo InfoOf(const std::string& name, Texts urls = {"10.0.1.1:7222"}) {
-  proto::RouteInfo info = {.server_id = "ID_" + name, .server_name = name + "1", .proto = 3};
+  proto::RouteInfo info;
+  info.server_id = "ID_" + name;
+  info.server_name = name + "1";
+  info.proto = 3;
   info.headers = info.gateway_iom = true;
   info.gateway = name;
   info.gateway_urls = std::move(urls);

@@ -101,40 +101,41 @@ TEST(RouteInfo, ForwardsWithoutTheBlankInFrontOfTheLineEnd) {
 }
 
 TEST(RouteInfo, EveryMemberHasItsPlace) {
-  const RouteInfo all{.server_id = "N",
-                      .server_name = "n",
-                      .version = "v",
-                      .proto = 3,
-                      .git_commit = "c",
-                      .go = "g",
-                      .host = "h",
-                      .port = 6222,
-                      .headers = true,
-                      .auth_required = true,
-                      .tls_required = true,
-                      .tls_verify = true,
-                      .max_payload = 1,
-                      .jetstream = true,
-                      .ip = "i",
-                      .nonce = "o",
-                      .cluster = "C",
-                      .cluster_dynamic = true,
-                      .domain = "d",
-                      .connect_urls = {"u", "<&>"},
-                      .ws_connect_urls = {"w"},
-                      .ldm = true,
-                      .compression = "off",
-                      .import = {.given = true, .allow = {}, .deny = {}},
-                      .exports = {.given = true, .allow = {"a"}, .deny = {"b"}},
-                      .lnoc = true,
-                      .lnocu = true,
-                      .ln = true,
-                      .route_pool_size = -1,
-                      .route_pool_idx = 2,
-                      .route_account = "A",
-                      .route_acc_add_reqid = "r",
-                      .gossip_mode = kGossipOverride,
-                      .gateway = "G"};
+  RouteInfo all;
+  all.server_id = "N";
+  all.server_name = "n";
+  all.version = "v";
+  all.proto = 3;
+  all.git_commit = "c";
+  all.go = "g";
+  all.host = "h";
+  all.port = 6222;
+  all.headers = true;
+  all.auth_required = true;
+  all.tls_required = true;
+  all.tls_verify = true;
+  all.max_payload = 1;
+  all.jetstream = true;
+  all.ip = "i";
+  all.nonce = "o";
+  all.cluster = "C";
+  all.cluster_dynamic = true;
+  all.domain = "d";
+  all.connect_urls = {"u", "<&>"};
+  all.ws_connect_urls = {"w"};
+  all.ldm = true;
+  all.compression = "off";
+  all.import = {.given = true, .allow = {}, .deny = {}};
+  all.exports = {.given = true, .allow = {"a"}, .deny = {"b"}};
+  all.lnoc = true;
+  all.lnocu = true;
+  all.ln = true;
+  all.route_pool_size = -1;
+  all.route_pool_idx = 2;
+  all.route_account = "A";
+  all.route_acc_add_reqid = "r";
+  all.gossip_mode = kGossipOverride;
+  all.gateway = "G";
   const std::string text =
       R"({"server_id":"N","server_name":"n","version":"v","proto":3,"git_commit":"c","go":"g",)"
       R"("host":"h","port":6222,"headers":true,"auth_required":true,"tls_required":true,)"
@@ -156,8 +157,10 @@ TEST(RouteInfo, NamesMatchWithoutCaseAndStrangersAreSkipped) {
   const auto info = ReadRouteInfo(
       R"({"Server_ID":"N","PORT":1,"Export":{"ALLOW":["a"]},"what":{"port":[2]},"api_lvl":"x"})");
   ASSERT_TRUE(info.ok()) << info.status();
-  const RouteInfo expected{
-      .server_id = "N", .port = 1, .exports = {.given = true, .allow = {"a"}, .deny = {}}};
+  RouteInfo expected;
+  expected.server_id = "N";
+  expected.port = 1;
+  expected.exports = {.given = true, .allow = {"a"}, .deny = {}};
   EXPECT_EQ(*info, expected);
 }
 
@@ -175,10 +178,11 @@ TEST(RouteInfo, ALaterDuplicateWinsAndNullTakesListsAway) {
       R"("ws_connect_urls":null,"import":{"allow":["d"]},"import":{"deny":["e"]},)"
       R"("export":{"allow":["f"]},"export":null,"host":"h","host":null})");
   ASSERT_TRUE(info.ok()) << info.status();
-  const RouteInfo expected{.host = "h",
-                           .port = 2,
-                           .connect_urls = {"b"},
-                           .import = {.given = true, .allow = {"d"}, .deny = {"e"}}};
+  RouteInfo expected;
+  expected.host = "h";
+  expected.port = 2;
+  expected.connect_urls = {"b"};
+  expected.import = {.given = true, .allow = {"d"}, .deny = {"e"}};
   EXPECT_EQ(*info, expected);
 }
 

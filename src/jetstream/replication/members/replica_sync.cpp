@@ -229,13 +229,15 @@ class ReplicaSync {
       files = std::make_unique<StreamFiles>(*strand_.disk, strand_.NewId());
     }
     // Other members may have begun before an update, so any later version must be in an entry.
-    auto store = std::make_unique<ReplicaStore>(
-        strand_,
-        StreamRecord{key_.account, assignment_->created_ns, assignment_->config,
-                     Named({.config_version = 1,
-                            .is_blank = true,
-                            .redeclared_ns = assignment_->redeclared_ns()})},
-        std::move(files));
+    ReplicaRecord blank;
+    blank.config_version = 1;
+    blank.is_blank = true;
+    blank.redeclared_ns = assignment_->redeclared_ns();
+    auto store =
+        std::make_unique<ReplicaStore>(strand_,
+                                       StreamRecord{key_.account, assignment_->created_ns,
+                                                    assignment_->config, Named(std::move(blank))},
+                                       std::move(files));
     store->head().totals = LogTotals::Of(store->log()->state());
     if (store->files() != nullptr && (!store->files()->Make() || !store->Save(true))) {
       const Synced failed = Failed("create");

@@ -65,7 +65,10 @@ void RememberReplaced(ServerId store, Assignment& stream) {
 
 Assignment Redeclared(const Assignment& lost, StreamConfig config, int64_t now_ns) {
   // With another time of creation, a store that returns under 0.2.0 would delete its copy.
-  Assignment stream = {.key = lost.key, .created_ns = lost.created_ns, .config = std::move(config)};
+  Assignment stream;
+  stream.key = lost.key;
+  stream.created_ns = lost.created_ns;
+  stream.config = std::move(config);
   stream.SetRedeclared(now_ns);
   stream.config_version = lost.config_version + 1;
   stream.members_made = lost.members_made;

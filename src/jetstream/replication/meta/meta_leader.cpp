@@ -279,9 +279,10 @@ void MetaLeader::Take(ServerId from, const note::Lost& lost, Draft& draft) {
 
 void MetaLeader::Take(ServerId from, const note::Register& stream, Draft& draft) {
   constexpr int64_t kMostReplicas = 5;
-  Assignment added = {.key = {stream.account, stream.config.name},
-                      .created_ns = stream.created_ns,
-                      .config = stream.config};
+  Assignment added;
+  added.key = {stream.account, stream.config.name};
+  added.created_ns = stream.created_ns;
+  added.config = stream.config;
   const ServerRecord* const server = cluster_.state().FindServer(from);
   if (server == nullptr || !IsAssetName(added.key.name) ||
       !std::ranges::all_of(added.config.subjects, &IsFilterSubject)) {

@@ -25,7 +25,8 @@ class PlacerTest : public testing::Test {
     online_.insert(id);
   }
   static Assignment StreamWith(int64_t replicas, const std::string& name = "S") {
-    Assignment stream = {.key = {"A", name}};
+    Assignment stream;
+    stream.key = {"A", name};
     stream.config.replicas = replicas;
     stream.config.storage = Storage::kFile;
     return stream;

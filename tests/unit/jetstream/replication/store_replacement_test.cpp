@@ -9,7 +9,8 @@ namespace martlet::jetstream {
 namespace {
 
 Assignment SettledOn(const std::vector<ServerId>& servers) {
-  Assignment stream = {.key = {"A", "S"}};
+  Assignment stream;
+  stream.key = {"A", "S"};
   stream.config.storage = Storage::kFile;
   for (const ServerId id : servers) stream.peers.push_back({.member = raft::MemberOf(id, 1)});
   stream.voters = stream.Wanted();
