@@ -1,3 +1,4 @@
+#include "config/show.h"
 #include "preflight/path_checks.h"
 
 #include <cerrno>
@@ -7,6 +8,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
 
 #include "base/go_text.h"
 #include "base/log_sink.h"
@@ -165,6 +167,21 @@ absl::Status CheckStore(const Options& options, const Options* running) {
 
 absl::Status CheckResolverDirectory(const std::string& path) {
   return PathStatus("resolver directory", path, DirectoryError(Resolved(path), R_OK | X_OK));
+}
+
+// Alerts compare the usage with the limit, so they would stay silent until the disk is full.
+std::string CheckVolumeSize(const JetStreamOptions& options) {
+  if (!options.enabled) return {};
+  const std::string directory = store::OrDefaultDirectory(options.store_dir);
+  std::error_code error;
+  fs::path there = Resolved(fs::path(directory) / "martlet");  // it may have to be made
+  while (!fs::exists(there, error) && there.has_relative_path()) there = there.parent_path();
+  const uint64_t capacity = fs::space(there, error).capacity;
+  if (error || capacity == 0 || std::cmp_less_equal(options.max_store_bytes, capacity)) return {};
+  return "jetstream.max_file is " + config::show::Bytes(options.max_store_bytes) +
+         ", but the volume of " + directory + " has only " +
+         config::show::Bytes(static_cast<int64_t>(capacity)) +
+         ". Lower the limit, or the disk can fill up before the limit is reached";
 }
 
 }  // namespace martlet::preflight

@@ -21,4 +21,7 @@ absl::Status CheckUnixSocket(const Options& options, const Options* running);
 absl::Status CheckStore(const Options& options, const Options* running);
 absl::Status CheckResolverDirectory(const std::string& path);
 
+/// A warning if `max_file` is more than the volume of the store holds, or an empty text.
+std::string CheckVolumeSize(const JetStreamOptions& options);
+
 }  // namespace martlet::preflight

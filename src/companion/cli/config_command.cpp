@@ -22,6 +22,7 @@
 #include "config/validate.h"
 #include "ops/command_line.h"
 #include "ops/published_state.h"
+#include "preflight/path_checks.h"
 #include "preflight/start_check.h"
 
 namespace martlet::cli {
@@ -88,6 +89,10 @@ absl::StatusOr<int> Check(const ConfigFlags& flags) {
   bool warns = !loaded->read.problems.warnings().empty() || !found.warnings.empty();
   for (const metrics::Diagnosis& one : found.warnings)
     Print("warning: " + one.text + "\n  " + one.fix + "\n");
+  if (const std::string text = preflight::CheckVolumeSize(options.jetstream); !text.empty()) {
+    Print("warning: " + text + "\n");
+    warns = true;
+  }
   if (const absl::Status files = CheckFileLimit(options); !files.ok()) {
     // The default is more than many hosts allow, and more than most servers need.
     const bool is_chosen = options.max_connections != Options().max_connections;

@@ -4,6 +4,7 @@
 
 #include "config/config.h"
 #include "config/validate.h"
+#include "preflight/path_checks.h"
 
 namespace martlet::control {
 namespace {
@@ -40,6 +41,11 @@ absl::StatusOr<Reloader::Next> Reloader::Read(const Options& running) const {
   next->digest = std::move(config.digest);
   next->ignored = std::move(config.ignored);
   next->warnings = read->problems.lines();
+  // Only for a new limit, because a disk that hangs must not hold up other reloads.
+  if (next->options.jetstream.max_store_bytes != running.jetstream.max_store_bytes) {
+    if (std::string text = preflight::CheckVolumeSize(next->options.jetstream); !text.empty())
+      next->ignored.push_back(std::move(text));
+  }
   next->files = std::move(files);
   return next;
 }

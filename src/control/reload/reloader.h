@@ -41,7 +41,7 @@ class Reloader {
     config::Plan plan;
     std::string digest;
     std::string warnings;              // complete lines
-    std::vector<std::string> ignored;  // keys that are not applied as written
+    std::vector<std::string> ignored;  // keys that do not take effect as written
     config::RecordedFiles files;
   };
   /// Returns the settings in the file, with the flags applied to them. Fails if nothing may be

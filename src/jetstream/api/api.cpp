@@ -128,7 +128,7 @@ void SendAnswer(Account& account, Context& context, const Incoming& message, Api
   if (context.engine.cluster != nullptr &&
       !context.engine.cluster->performer().OnAnswer(account, context, message, answer, body))
     return;
-  if (answer.failed()) ReportRefusedRequest(account, answer.error_number());
+  if (answer.is_refusal()) ReportRefusedRequest(account, answer.error_number());
   if (!answer.silent()) {
     account.catalog().Add(&Totals::requests, 1);
     if (answer.failed()) account.catalog().Add(&Totals::errors, 1);

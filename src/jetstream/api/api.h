@@ -56,6 +56,8 @@ class ApiAnswer {
   void Refuse(const ApiError& error, std::string_view always);
   bool failed() const { return failed_; }
   int error_number() const { return error_number_; }
+  /// A step-down fails with the error of placements, but has asked for no resource.
+  bool is_refusal() const { return failed_ && !type_.ends_with("_stepdown"); }
   /// Its client may now use new subjects. Those of a consumer reach this cluster anyway.
   Barrier barrier() const {
     if (failed_ || are_subjects_known_) return Barrier::kNone;

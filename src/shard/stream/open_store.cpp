@@ -1,3 +1,4 @@
+#include "preflight/path_checks.h"
 #include "shard/stream/open_store.h"
 
 #include <filesystem>
@@ -8,7 +9,6 @@
 #include "base/clock.h"
 #include "base/memory_limit.h"
 #include "base/simulator_hooks.h"
-#include "config/show.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
 #include "raft/node.h"
@@ -59,18 +59,6 @@ absl::StatusOr<bool> ReplayJournal(store::FileDisk& disk, const std::string& sto
   return !report->left.empty();
 }
 
-// Alerts compare the usage with the limit, so they would stay silent until the disk is full.
-void WarnIfLimitExceedsVolume(const JetStreamOptions& options, base::Log& log) {
-  std::error_code error;
-  const uint64_t capacity = std::filesystem::space(options.store_dir + "/martlet", error).capacity;
-  if (error || capacity == 0 || std::cmp_less_equal(options.max_store_bytes, capacity)) return;
-  log.Write(base::LogLevel::kWarning,
-            "jetstream.max_file is " + config::show::Bytes(options.max_store_bytes) +
-                ", but the volume of " + options.store_dir + " has only " +
-                config::show::Bytes(static_cast<int64_t>(capacity)) +
-                ". Lower the limit, or the disk can fill up before the limit is reached");
-}
-
 }  // namespace
 
 JetStreamOptions Complete(JetStreamOptions options) {
@@ -111,7 +99,8 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> OpenStore(const JetStreamOption
                                             store::ForeignDirectory(store_dir) + ": mount it at " +
                                             store_dir + ", or a container will lose them");
   }
-  WarnIfLimitExceedsVolume(options, log);
+  if (const std::string text = preflight::CheckVolumeSize(options); !text.empty())
+    log.Write(base::LogLevel::kWarning, text);
   const absl::StatusOr<bool> has_left_journal = ReplayJournal(**disk, store_dir, log);
   if (!has_left_journal.ok()) return has_left_journal.status();
   if (auto status = jetstream::EncryptStreams(**disk, log, *has_left_journal); !status.ok())

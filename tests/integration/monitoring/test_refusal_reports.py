@@ -85,11 +85,30 @@ def test_a_limit_that_fits_the_volume_gets_no_warning(server):
     assert "but the volume" not in server(config=config("max_file: 1MB")).log() + server(config=config()).log()
 
 
-def start_on_small_disks(server_command):
+def test_a_reload_and_config_check_warn_of_a_limit_above_the_volume(server, martlet, tmp_path):
+    one = server(config=config("max_file: 1MB"))
+    one.reload(config("max_file: 8000TB"))
+    assert one.log().count("but the volume") == 1
+    for limit, status in (("1MB", 0), ("8000TB", 2)):
+        file = tmp_path / "check.conf"
+        file.write_text(f'listen: 127.0.0.1:-1\njetstream {{ store_dir: "{tmp_path}/not/yet", max_file: {limit} }}\n')
+        done = subprocess.run([martlet, "config", "check", file], capture_output=True, text=True, check=False)
+        assert (done.returncode, "but the volume" in done.stdout) == (status, status == 2), done.stdout
+
+
+@pytest.fixture
+def small_disks(server_command):
+    """A cluster with the stream S, whose members have 128 MiB each."""
     script = 'mkdir -p "$STORE" && mount -t tmpfs -o size=128m none "$STORE" && exec "$@"'
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True, check=False).returncode != 0:
         pytest.skip("mounting needs root")
-    return start_cluster(["unshare", "--mount", "sh", "-c", script, "-", *server_command], env={"STORE": "{dir}/store"})
+    command = ["unshare", "--mount", "sh", "-c", script, "-", *server_command]
+    cluster = start_cluster(command, env={"STORE": "{dir}/store"})
+    try:
+        cluster.app.add_stream("S")
+        yield cluster
+    finally:
+        cluster.stop()
 
 
 def fill_disk(member):
@@ -111,56 +130,45 @@ def use_up_logs(client, is_reported):
     return wait_for(attempt, "the diagnosis")
 
 
-def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(server_command):
-    cluster = start_on_small_disks(server_command)
-    try:
-        cluster.app.add_stream("S")
-        followers = cluster.followers("S")
-        [leader] = cluster.others(*followers)
-        fillers = [fill_disk(one) for one in followers]
-        [found] = use_up_logs(cluster.app, lambda: diagnoses(leader, "stream_unavailable"))
-        assert found["stream"] == "S" and "No disk space is left on" in found["text"]
-        assert all(one.name in found["fix"] for one in followers) and "backup" not in found["fix"]
-        assert scrape(leader).sum("martlet_unavailable_streams") == 1
-        for filler in fillers:
-            filler.unlink()
-        wait_for(lambda: not diagnoses(leader, "stream_unavailable"), "the diagnosis ends")
-        cluster.wait_until_healthy()
-    finally:
-        cluster.stop()
-
-
-def test_a_member_with_room_advises_no_rescue_for_the_full_disk_of_another(server_command):
-    cluster = start_on_small_disks(server_command)
-    try:
-        cluster.app.add_stream("S")
-        with_room, full, leader = (*cluster.others(cluster.meta_leader()), cluster.meta_leader())
-        fill_disk(full)
-        use_up_logs(cluster.app, lambda: any("no space" in one["text"] for one in diagnoses(full, "meta_group")))
-        leader.kill()
-        wait_for(lambda: any("Free space" in one["fix"] for one in diagnoses(with_room, "meta_group")), "the advice")
-    finally:
-        cluster.stop()
-
-
-def test_a_member_cannot_stop_if_the_majority_would_need_a_nearly_full_disk(server_command, martlet):
-    cluster = start_on_small_disks(server_command)
-    try:
-        cluster.app.add_stream("S")
-        cluster.app.add_stream("MEMORY", storage="memory")
-        first, _, full = cluster.members
-        assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
-        filler = fill_disk(full)
-        os.truncate(filler, filler.stat().st_size - (10 << 20))
-        wait_for_diagnosis(first, "disk_space")
-        status, text = run(martlet, "can-stop", first, "--ignore-restart")
-        assert status == 2 and "S of account APP needs 2 of its 3 replicas and would have 1: n3 has a nearly" in text
-        assert text.count("nearly full") == 1
-        assert run(martlet, "can-stop", full, "--wait", "30s", "--ignore-restart")[0] == 0
+def test_a_stream_is_unavailable_while_most_of_its_disks_have_no_space(small_disks):
+    cluster = small_disks
+    followers = cluster.followers("S")
+    [leader] = cluster.others(*followers)
+    fillers = [fill_disk(one) for one in followers]
+    [found] = use_up_logs(cluster.app, lambda: diagnoses(leader, "stream_unavailable"))
+    assert found["stream"] == "S" and "No disk space is left on" in found["text"]
+    assert all(one.name in found["fix"] for one in followers) and "backup" not in found["fix"]
+    assert "RESCUE" not in leader.get("/diagz").body
+    assert scrape(leader).sum("martlet_unavailable_streams") == 1
+    for filler in fillers:
         filler.unlink()
-        assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
-    finally:
-        cluster.stop()
+    wait_for(lambda: not diagnoses(leader, "stream_unavailable"), "the diagnosis ends")
+    cluster.wait_until_healthy()
+
+
+def test_a_member_with_room_advises_no_rescue_for_the_full_disk_of_another(small_disks):
+    cluster = small_disks
+    with_room, full, leader = (*cluster.others(cluster.meta_leader()), cluster.meta_leader())
+    fill_disk(full)
+    use_up_logs(cluster.app, lambda: any("no space" in one["text"] for one in diagnoses(full, "meta_group")))
+    leader.kill()
+    wait_for(lambda: any("Free space" in one["fix"] for one in diagnoses(with_room, "meta_group")), "the advice")
+
+
+def test_a_member_cannot_stop_if_the_majority_would_need_a_nearly_full_disk(small_disks, martlet):
+    cluster = small_disks
+    cluster.app.add_stream("MEMORY", storage="memory")
+    first, _, full = cluster.members
+    assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
+    filler = fill_disk(full)
+    os.truncate(filler, filler.stat().st_size - (10 << 20))
+    wait_for_diagnosis(first, "disk_space")
+    status, text = run(martlet, "can-stop", first, "--ignore-restart")
+    assert status == 2 and "S of account APP needs 2 of its 3 replicas and would have 1: n3 has a nearly" in text
+    assert text.count("nearly full") == 1
+    assert run(martlet, "can-stop", full, "--wait", "30s", "--ignore-restart")[0] == 0
+    filler.unlink()
+    assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0
 
 
 def test_a_follower_at_its_limit_says_that_it_still_stores(server_command):
@@ -174,25 +182,21 @@ def test_a_follower_at_its_limit_says_that_it_still_stores(server_command):
         cluster.stop()
 
 
-def test_a_follower_reports_its_full_disk_and_advises_no_rescue(server_command):
-    cluster = start_on_small_disks(server_command)
-    try:
-        cluster.app.add_stream("S")
-        follower = cluster.followers("S")[0]
-        filler = fill_disk(follower)
-        assert "Enlarge" in wait_for_diagnosis(follower, "disk_space")["fix"]
-        for _ in range(20):
-            cluster.app.put("S.a", BODY * 8)
-        wait_for_diagnosis(follower, "meta_group", "no space left")
-        assert "RESCUE" not in follower.get("/diagz").body
-        for other in cluster.others(follower):
-            wait_for_diagnosis(other, "disk_space", f"The disk of server {follower.name}")
-            assert len(diagnoses(other, "disk_space")) == 1
-        filler.unlink()
-        wait_for(lambda: not any(diagnoses(one, "disk_space") for one in cluster.members), "the diagnosis ends")
-        cluster.wait_until_healthy()
-    finally:
-        cluster.stop()
+def test_a_follower_reports_its_full_disk_and_advises_no_rescue(small_disks):
+    cluster = small_disks
+    follower = cluster.followers("S")[0]
+    filler = fill_disk(follower)
+    assert "Enlarge" in wait_for_diagnosis(follower, "disk_space")["fix"]
+    for _ in range(20):
+        cluster.app.put("S.a", BODY * 8)
+    wait_for_diagnosis(follower, "meta_group", "no space left")
+    assert "RESCUE" not in follower.get("/diagz").body
+    for other in cluster.others(follower):
+        wait_for_diagnosis(other, "disk_space", f"The disk of server {follower.name}")
+        assert len(diagnoses(other, "disk_space")) == 1
+    filler.unlink()
+    wait_for(lambda: not any(diagnoses(one, "disk_space") for one in cluster.members), "the diagnosis ends")
+    cluster.wait_until_healthy()
 
 
 def test_a_mirror_that_cannot_store_is_reported(server):
@@ -211,6 +215,20 @@ def test_the_leader_of_a_replicated_stream_reports_for_a_client_of_another_membe
         cluster.app.add_stream("S", discard="new", max_msgs=1)
         publish_until_refused(cluster.client(cluster.followers("S")[0]))
         wait_for(lambda: any(diagnoses(one, "stream_full") for one in cluster.members), "the diagnosis")
+    finally:
+        cluster.stop()
+
+
+def test_a_refused_step_down_is_no_lack_of_servers(server_command):
+    cluster = start_cluster(server_command)
+    try:
+        cluster.app.add_stream("S")
+        [leader] = cluster.others(*cluster.followers("S"))
+        answer = cluster.app.try_api("STREAM.LEADER.STEPDOWN.S", placement={"preferred": leader.name})
+        assert answer["error"]["err_code"] == 10005
+        assert not any(diagnoses(one, "placement") for one in cluster.members)
+        assert cluster.app.try_add_stream("T", 3, placement={"tags": ["none"]})["error"]["err_code"] == 10005
+        wait_for(lambda: any(diagnoses(one, "placement") for one in cluster.members), "the diagnosis")
     finally:
         cluster.stop()
 
