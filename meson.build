@@ -67,7 +67,7 @@ if cxx.get_id() == 'gcc' and get_option('optimization') == '3'
 endif
 # Each block instantiates the templates of its headers again, which costs GCC up to six seconds in the upper layers.
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
-one_block = get_option('optimization') == '0' ? [] : ['unity_size=200']
+one_block = get_option('optimization') == '0' ? [] : ['unity_size=1000']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on' and get_option('optimization') != '0'
   # The same code in less time and more memory: GCC collects its own garbage only at twice this size.
   add_project_arguments('--param=ggc-min-heapsize=1572864', language: 'cpp')

@@ -26,13 +26,14 @@ subdir('ops')
 subdir('monitor')
 
 # Folders that are cold throughout. As one block they instantiate the templates that they share only once.
-management_needs = [auth_dep, base_dep, bucket_dep, handover_dep, http_dep, json_dep, metrics_dep, proto_dep, subject_dep, transport_dep]
+management_needs = [declare_dependency(link_with: auth_lib), base_dep, handover_dep, json_dep, proto_dep, subject_dep, transport_dep]
 management_lib = static_library('management',
   accounts_sources, cluster_sources, config_sources, gateway_sources, host_sources, leaf_sources, monitor_sources,
-  ops_sources, resolver_sources, handover_process_sources,
+  ops_sources, resolver_sources, handover_process_sources, auth_login_sources, bucket_sources, metrics_sources,
   override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, management_needs])
-foreach folder : ['accounts', 'cluster', 'config', 'gateway', 'host', 'leaf', 'monitor', 'ops', 'resolver']
+  dependencies: [precompiled_dep, management_needs, absl_time_dep, crypt_dep, curl_header_dep, sodium_dep])
+foreach folder : ['accounts', 'auth', 'bucket', 'cluster', 'config', 'gateway', 'host', 'leaf', 'metrics', 'monitor', 'ops',
+                  'resolver']
   set_variable(folder + '_dep', declare_dependency(link_with: management_lib, dependencies: management_needs))
 endforeach
 
@@ -41,15 +42,15 @@ subdir('session')
 subdir('store')
 subdir('raft')
 subdir('archive')
-subdir('jetstream')
 subdir('preflight')
+subdir('jetstream')
 subdir('shard')
 subdir('control')
 subdir('tuning')
 subdir('server')
 
 # These folders include the same headers, so they are two blocks: the path of a message, and the rest.
-server_needs = [delivery_dep, jetstream_dep, io_dep, config_dep, preflight_dep]
+server_needs = [delivery_dep, jetstream_dep, io_dep, config_dep]
 shard_lib = static_library('shard', session_sources, shard_sources,
   override_options: one_block,
   dependencies: [precompiled_dep, server_needs])

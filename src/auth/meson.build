@@ -1,4 +1,5 @@
-auth_lib = static_library('auth',
+# What runs for a login. Compiled in management_lib; src/meson.build says why.
+auth_login_sources = files(
   'bcrypt.cpp',
   'callout_messages.cpp',
   'callout_rules.cpp',
@@ -12,13 +13,10 @@ auth_lib = static_library('auth',
   'nkey.cpp',
   'password_queue.cpp',
   'permission_template.cpp',
-  'permissions.cpp',
-  'reply_permits.cpp',
   'user_claims.cpp',
   'user_fields.cpp',
-  'xkey.cpp',
-  override_options: warm_options + one_block,
-  dependencies: [precompiled_dep, base_dep, handover_dep, json_dep, subject_dep, openssl_dep, crypt_dep, sodium_dep,
-                 absl_time_dep])
-auth_dep = declare_dependency(link_with: auth_lib,
-  dependencies: [base_dep, handover_dep, json_dep, subject_dep, openssl_dep])
+  'xkey.cpp')
+
+auth_lib = static_library('auth', 'permissions.cpp', 'reply_permits.cpp',
+  override_options: warm_options,
+  dependencies: [precompiled_dep, base_dep, handover_dep, json_dep, subject_dep])

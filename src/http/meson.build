@@ -1,9 +1,7 @@
-http_lib = static_library('http',
+# Compiled in transport_cold_lib, which is one block.
+http_sources = files(
   'escape.cpp',
   'fetched.cpp',
   'request.cpp',
   'response.cpp',
-  'target.cpp',
-  override_options: cold_options,
-  dependencies: [precompiled_dep, base_dep])
-http_dep = declare_dependency(link_with: http_lib, dependencies: base_dep)
+  'target.cpp')

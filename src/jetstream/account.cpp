@@ -30,10 +30,6 @@ void TellAction(const Stream& stream, std::string_view event, std::string_view a
 Account::Account(EngineContext& engine, AccountId id, std::string name)
     : engine_(engine), id_(id), name_(std::move(name)) {}
 
-std::string TierName(int64_t replicas) {
-  return "R" + std::to_string(std::max<int64_t>(replicas, 1));
-}
-
 // A cluster may have the room elsewhere.
 bool Account::ExceedsServer(const AccountLimits& limits, const TierLimits* tiers) const {
   if (!engine_.settings.cluster_name.empty()) return false;
@@ -95,12 +91,6 @@ void Account::SetKnown(bool is_resolved, std::string_view title) {
   title_ = title;
   if (!std::exchange(is_known_, true)) known_since_ms_ = engine_.timers.now();
   is_resolved_ = is_resolved;
-}
-
-const AccountLimits* Account::LimitsFor(int64_t replicas) const {
-  if (tiers_ == nullptr) return &limits_;
-  const auto found = tiers_->find(TierName(replicas));
-  return found == tiers_->end() ? nullptr : &found->second;
 }
 
 StreamCatalog::Limits Account::AllLimits(const StreamConfig& config,
@@ -359,26 +349,6 @@ ApiError Account::Remove(std::string_view name) {
   (void)engine_.directory.offline().journals().Replay(*engine_.disk);  // it may have kept one
   engine_.on_stream_changed(*this, offline->name);
   return {};
-}
-
-bool Account::IsFull(const StreamConfig& config, int64_t bytes) const {
-  const AccountLimits* const limits = LimitsFor(config.replicas);
-  if (limits == nullptr) return true;
-  const bool memory = config.storage == Storage::kMemory;
-  const int64_t limit = memory ? limits->max_memory_bytes : limits->max_store_bytes;
-  if (limit < 0) return false;
-  const auto pick = [&](const auto& of) -> int64_t { return memory ? of.memory : of.store; };
-  const ElsewhereTotals& elsewhere = catalog().elsewhere();
-  if (tiers_ == nullptr) {
-    return After(pick(catalog().totals()) + (remote_ != nullptr ? pick(remote_->all) : 0) + bytes,
-                 pick(elsewhere.all)) > limit;
-  }
-  // A tier's limit is for one copy of each stream, and its usage counts all.
-  const size_t tier = TierOf(config.replicas);
-  const int64_t used =
-      After(After(pick(catalog().tier(tier)), remote_ != nullptr ? pick(remote_->tiers[tier]) : 0),
-            pick(elsewhere.tiers[tier]));
-  return used / std::max<int64_t>(config.replicas, 1) + bytes > limit;
 }
 
 bool LacksJetStream(const EngineContext& engine, const std::string& account) {

@@ -1,7 +1,8 @@
 jetstream_needs = [precompiled_dep, store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep,
   absl_time_dep]
 # What runs for a request to the API, a backup or an import, and not for each message.
-jetstream_cold_lib = static_library('jetstream_cold',
+jetstream_cold_lib = static_library('jetstream_cold', preflight_sources,
+  'account.cpp',
   'advisory.cpp',
   'api/api.cpp',
   'api/backup_requests.cpp',
@@ -26,6 +27,7 @@ jetstream_cold_lib = static_library('jetstream_cold',
   'consumer/consumer_inactivity.cpp',
   'consumer/consumer_info.cpp',
   'consumer/consumer_pause.cpp',
+  'consumer/consumer_set_creation.cpp',
   'consumer/dead_letter_copy.cpp',
   'consumer/dead_letters.cpp',
   'consumer/inherited_inboxes.cpp',
@@ -175,7 +177,7 @@ jetstream_cold_lib = static_library('jetstream_cold',
   override_options: cold_options + one_block,
   dependencies: jetstream_needs)
 jetstream_lib = static_library('jetstream',
-  'account.cpp',
+  'account_limits.cpp',
   'committer.cpp',
   'consumer/ack_state.cpp',
   'consumer/consumer.cpp',
@@ -254,5 +256,6 @@ jetstream_lib = static_library('jetstream',
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
   dependencies: [store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep])
+preflight_dep = jetstream_dep
 
 jetstream_extra_sources = files('backup/store_import.cpp')

@@ -1,4 +1,2 @@
-metrics_lib = static_library('metrics', 'exposition.cpp', 'search.cpp',
-  override_options: cold_options,
-  dependencies: [precompiled_dep, base_dep])
-metrics_dep = declare_dependency(link_with: metrics_lib, dependencies: base_dep)
+# Compiled in management_lib; src/meson.build says why.
+metrics_sources = files('exposition.cpp', 'search.cpp')

@@ -87,8 +87,9 @@ metrics::Diagnosis DiagnoseReader(const SlowReader& reader, int64_t now_ns) {
 
 std::string FixOfRoute(const std::string& error) {
   const auto says = [&](std::string_view words) { return error.find(words) != error.npos; };
-  if (says("refused")) return "Start that server. If it has moved or is gone, correct or remove its address in "
- "cluster.routes.";
+  if (says("refused"))
+    return "Start that server. If it has moved or is gone, correct or remove its address in "
+           "cluster.routes.";
   if (says("lookup")) return "Correct the host name in cluster.routes, or its DNS record.";
   if (says("Authorization") || says("Authentication"))
     return "Give the URL in cluster.routes the user and password of that server's cluster block. "

@@ -1,4 +1,3 @@
-#include "config/show.h"
 #include "preflight/path_checks.h"
 
 #include <cerrno>
@@ -16,6 +15,7 @@
 #include "base/unique_fd.h"
 #include "base/unix_socket.h"
 #include "cluster/store_record.h"
+#include "config/show.h"
 #include "ops/log_options.h"
 #include "store/checkpoint.h"
 #include "store/default_directory.h"

@@ -39,7 +39,7 @@ session_cold_sources = files(
   'trace/trace_event.cpp',
   'trace/trace_part.cpp',
   'trace/tracer.cpp',
-  'system/user_info.cpp') + login_sources + leaf_link_cold_sources
+  'system/user_info.cpp') + login_sources + leaf_link_cold_sources + mqtt_session_cold_sources
 
 session_sources = files(
   'client/client_pinger.cpp',

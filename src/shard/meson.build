@@ -9,7 +9,6 @@ shard_sources = files(
   'client/steering.cpp',
   'connection.cpp',
   'peer/api_relay.cpp',
-  'peer/gateway_connection.cpp',
   'peer/peer_connection.cpp',
   'peer/route_connection.cpp',
   'peer/routes.cpp',
@@ -34,7 +33,10 @@ shard_sources = files(
 
 # What runs for a start, a reload, an upgrade, a lookup or the monitor.
 shard_cold_sources = files(
+  'shard_setup.cpp',
+  'stream/stream_port_control.cpp',
   'client/clients.cpp',
+  'peer/gateway_connection.cpp',
   'peer/gateways.cpp',
   'peer/peer_links.cpp',
   'stream/stream_handover.cpp',

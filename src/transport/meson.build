@@ -1,6 +1,6 @@
-transport_needs = [precompiled_dep, http_dep, proto_dep, s2_dep, openssl_dep, zlib_dep]
+transport_needs = [precompiled_dep, proto_dep, s2_dep, openssl_dep, zlib_dep]
 # What runs for a start, a reload or a handshake.
-transport_cold_lib = static_library('transport_cold',
+transport_cold_lib = static_library('transport_cold', http_sources,
   'blocking_socket.cpp',
   'certificate.cpp',
   'certificate_chain.cpp',
@@ -43,4 +43,5 @@ transport_lib = static_library('transport',
   override_options: one_block,
   dependencies: transport_needs)
 transport_dep = declare_dependency(link_with: [transport_lib, transport_cold_lib],
-  dependencies: [http_dep, proto_dep, s2_dep, openssl_dep, zlib_dep])
+  dependencies: [proto_dep, s2_dep, openssl_dep, zlib_dep])
+http_dep = transport_dep

@@ -1,4 +1,3 @@
-#include "jetstream/overview/group_quorums.h"
 #include "jetstream/overview/stream_diagnoses.h"
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include "jetstream/account.h"
 #include "jetstream/gather.h"
 #include "jetstream/overview/closed_accounts.h"
+#include "jetstream/overview/group_quorums.h"
 #include "jetstream/overview/offload_overview.h"
 #include "jetstream/overview/rows.h"
 #include "jetstream/overview/shared_subjects.h"
@@ -130,10 +130,11 @@ metrics::Diagnosis DiagnoseLostMajority(Cluster& cluster, const Assignment& stre
     found.fix = "On " + full + ": " + std::string(kFreeDisk);
   } else {
     found.fix =
-        (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
-                     : "Start " + away +
-                           " with its store or, if it runs, run martlet diagnose there. Only if the "
-                           "store is lost,") +
+        (is_replaced
+             ? "A server was removed or has a new disk. Start it with the earlier one, or"
+             : "Start " + away +
+                   " with its store or, if it runs, run martlet diagnose there. Only if the "
+                   "store is lost,") +
         " restore the stream from a backup, which loses the messages that are newer than "
         "that.";
   }

@@ -1,4 +1,3 @@
-#include "preflight/path_checks.h"
 #include "shard/stream/open_store.h"
 
 #include <filesystem>
@@ -11,6 +10,7 @@
 #include "base/simulator_hooks.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
+#include "preflight/path_checks.h"
 #include "raft/node.h"
 #include "shard/stream/member_files.h"
 #include "shard/stream/store_claim.h"

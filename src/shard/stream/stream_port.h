@@ -29,11 +29,15 @@
 #include "shard/stream/stream_interest.h"
 #include "shard/stream/subscription_numbers.h"
 #include "store/disk.h"
+#include "subject/ack_mark.h"
 
 namespace martlet::shard {
 
 /// Gives a stream shard its share of the directory in which JetStream keeps its files.
 using OpenDisk = std::function<std::unique_ptr<store::Disk>(store::FileIo& io)>;
+
+/// What marks the acks of this cluster's consumers; 0 without gateways.
+subject::AckMark OwnAckMark(const session::ShardContext& context);
 
 /// Connects an engine to the index, the delivery, the loop and the timers of a shard of its own,
 /// which has no clients. So whatever streams do, and however long a disk takes, clients of
