@@ -94,8 +94,6 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
 
 }  // namespace
 
-DEFINE_VALUE_MEMBERS(RouteConnect);
-
 DEFINE_VALUE_MEMBERS(RouteInfo);
 
 void WriteRouteInfo(const RouteInfo& info, std::string& out) {

@@ -181,8 +181,6 @@ InterestCheck ReadInterestCheck(std::string_view text);
 /// The CONNECT of a server that opened a connection. Source: docs/internals/spec/route-protocol.md
 /// section 2.
 struct RouteConnect {
-  DECLARE_VALUE_MEMBERS(RouteConnect);
-
   bool echo = true;
   bool verbose = false;
   bool pedantic = false;

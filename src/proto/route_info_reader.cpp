@@ -293,9 +293,7 @@ InterestCheck ReadInterestCheck(std::string_view text) {
 
 absl::StatusOr<RouteConnect> ReadRouteConnect(std::string_view text) {
   // What it does not say is false, as with every object that Go reads.
-  RouteConnect unsaid;
-  unsaid.echo = unsaid.headers = false;
-  return Read<RouteConnect>(text, kConnectMembers, "ClientOpts", std::move(unsaid));
+  return Read<RouteConnect>(text, kConnectMembers, "ClientOpts", {.echo = false, .headers = false});
 }
 
 }  // namespace martlet::proto

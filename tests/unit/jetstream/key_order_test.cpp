@@ -125,9 +125,10 @@ TEST(KeyList, HasItsStoredForm) {
 std::string KeyOf(const std::string& rule, std::string_view subject,
                   std::string_view headers = "") {
   QueueSettings settings;
-  EXPECT_EQ(ReadQueueSettings(
-                {.ack_policy = AckPolicy::kExplicit, .metadata = {{kOrderByKey, rule}}}, settings),
-            "");
+  ConsumerConfig config;
+  config.ack_policy = AckPolicy::kExplicit;
+  config.metadata = {{kOrderByKey, rule}};
+  EXPECT_EQ(ReadQueueSettings(config, settings), "");
   std::string buffer;
   return std::string(settings.order.value_or(KeyRule()).TextOf(subject, headers, buffer));
 }

@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "fresh_seeds.h"
+#include "subject/subject.h"
 
 namespace martlet::subject {
 namespace {

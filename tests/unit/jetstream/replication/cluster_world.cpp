@@ -439,10 +439,12 @@ ClusterWorld::Server* ClusterWorld::LeaderOf(const std::string& stream) {
 
 std::string ContentOf(const Replica& replica) {
   StreamRecord record = replica.store().Record();
-  record.replica = {.config_version = record.replica->config_version,
-                    .totals = record.replica->totals,
-                    .consumers = record.replica->consumers,
-                    .sources = record.replica->sources};
+  ReplicaRecord shared;
+  shared.config_version = record.replica->config_version;
+  shared.totals = record.replica->totals;
+  shared.consumers = record.replica->consumers;
+  shared.sources = record.replica->sources;
+  record.replica = shared;
   std::string text;
   json::Writer json(text);
   WriteFields(record, json);

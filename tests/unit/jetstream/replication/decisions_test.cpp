@@ -168,7 +168,9 @@ TEST(Notes, MayHaveMoreOrFewerMembersInOtherReleases) {
 }
 
 TEST(Notes, AreRefusedIfCutShortOrUnknown) {
-  const std::string bytes = WriteNote(note::Register{"A", 5, {.name = "S"}});
+  StreamConfig config;
+  config.name = "S";
+  const std::string bytes = WriteNote(note::Register{"A", 5, config});
   for (size_t size = 0; size < bytes.size(); ++size)
     EXPECT_FALSE(ReadNote(bytes.substr(0, size))) << size;
   EXPECT_FALSE(ReadNote(std::string("\x7f\x00", 2)));
