@@ -83,8 +83,9 @@ bool FieldReader::Read(const json::Value& value, std::map<std::string, std::stri
   if (value.kind != json::Kind::kObject) return false;
   bool right = true;
   (void)json::ReadObject(value.text, [&](std::string_view name, const json::Value& element) {
-    right = right && element.kind == json::Kind::kString;
-    if (right) out[std::string(name)] = element.text;
+    const bool is_null = element.kind == json::Kind::kNull;
+    right = right && (is_null || element.kind == json::Kind::kString);
+    if (right) out[std::string(name)] = is_null ? "" : element.text;
   });
   return right;
 }

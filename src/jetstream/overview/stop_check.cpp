@@ -6,8 +6,9 @@ namespace martlet::jetstream {
 namespace {
 
 void AddQuorumReason(std::string text, std::vector<metrics::Diagnosis>& out) {
-  out.push_back({"quorum", metrics::Diagnosis::Severity::kError, std::move(text),
-                 "Wait until those servers are back and current."});
+  out.push_back(
+      {"quorum", metrics::Diagnosis::Severity::kError, std::move(text),
+       "Wait until those servers are back and current. Free any disk that is nearly full."});
 }
 
 void AddUnreplicatedReason(std::string text, std::vector<metrics::Diagnosis>& out) {

@@ -70,7 +70,8 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
       out.push_back(
           {"member_offline", Severity::kError,
            "Server " + server.name + " is a member of the JetStream cluster and is offline.",
-           "Start it or, if it runs, run martlet diagnose there. Removing it gives up the messages "
+           "Start it or, if it runs, check the routes and run martlet diagnose there. Removing it "
+           "gives up the messages "
            "that it alone has, so only if it is gone for good, run: nats server cluster "
            "peer-remove " +
                server.name});
@@ -130,11 +131,11 @@ metrics::Diagnosis DiagnoseLostMajority(Cluster& cluster, const Assignment& stre
     found.fix = "On " + full + ": " + std::string(kFreeDisk);
   } else {
     found.fix =
-        (is_replaced
-             ? "A server was removed or has a new disk. Start it with the earlier one, or"
-             : "Start " + away +
-                   " with its store or, if it runs, run martlet diagnose there. Only if the "
-                   "store is lost,") +
+        (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
+                     : "Start " + away +
+                           " with its store or, if it runs, check the routes and run martlet "
+                           "diagnose there. Only if the "
+                           "store is lost,") +
         " restore the stream from a backup, which loses the messages that are newer than "
         "that.";
   }
@@ -345,11 +346,13 @@ void Diagnose(Context& asker, const ReportRequest& request, Report& report) {
     DiagnoseServers(*cluster, report.diagnoses);
     DiagnoseUnavailable(*cluster, report.diagnoses);
     DiagnoseMissingReplicas(*cluster, report.diagnoses);
-    if (!CheckGroups(*cluster, answers, check) && report.meta_error.empty())
+    if (!CheckGroups(*cluster, answers, check) &&
+        (report.meta_error.empty() || report.meta_error == kServerIsRemoved))
       report.meta_error = kShardIsSilent;
   }
   report.stop_reasons = check.Finish();
-  if (!report.meta_error.empty()) {
+  // A removed server gets no further streams, and would join again if it were to wait.
+  if (!report.meta_error.empty() && report.meta_error != kServerIsRemoved) {
     report.stop_reasons.push_back(
         {"unknown", Severity::kError,
          "This server may not know all its streams. " + report.meta_error + ".",

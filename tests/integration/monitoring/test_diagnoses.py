@@ -169,6 +169,30 @@ def test_can_stop_follows_the_other_members(cluster, martlet):
     reviver.join()
 
 
+def test_a_removed_server_can_stop(cluster, martlet):
+    third = cluster.members[2]
+    cluster.app.add_stream("S")
+    cluster.system.change("SERVER.REMOVE", peer=third.name)
+    wait_for_diagnosis(third, "meta_group", "removed this server")
+    status, text = run(martlet, "can-stop", third, "--wait", "30s", "--ignore-restart")
+    assert status == 0, text
+
+
+def test_a_removed_server_cannot_stop_while_it_has_the_only_copy_of_a_stream(server_command, martlet):
+    cluster = start_cluster(server_command, [{}, {}, {"tags": ["only"]}])
+    try:
+        third = cluster.members[2]
+        cluster.app.add_stream("S", 1, placement={"tags": ["only"]})
+        cluster.app.put("S.a")
+        cluster.system.change("SERVER.REMOVE", peer=third.name)
+        # Only that server can confirm this, after it has heard of its removal.
+        cluster.app.update("S", description="fits no other server")
+        status, text = run(martlet, "can-stop", third, "--ignore-restart")
+        assert status != 0 and "stream S of account APP is only on this server" in text
+    finally:
+        cluster.stop()
+
+
 def test_a_replica_that_no_server_could_take_is_reported_until_one_does(cluster):
     first, _, third = cluster.members
     for name, replicas in (("S", 3), ("T", 3), ("TWO", 2)):

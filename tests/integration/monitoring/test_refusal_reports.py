@@ -92,7 +92,7 @@ def test_a_reload_and_config_check_warn_of_a_limit_above_the_volume(server, mart
     for limit, status in (("1MB", 0), ("8000TB", 2)):
         file = tmp_path / "check.conf"
         file.write_text(f'listen: 127.0.0.1:-1\njetstream {{ store_dir: "{tmp_path}/not/yet", max_file: {limit} }}\n')
-        done = subprocess.run([martlet, "config", "check", file], capture_output=True, text=True, check=False)
+        done = subprocess.run([*martlet, "config", "check", file], capture_output=True, text=True, check=False)
         assert (done.returncode, "but the volume" in done.stdout) == (status, status == 2), done.stdout
 
 
@@ -165,7 +165,7 @@ def test_a_member_cannot_stop_if_the_majority_would_need_a_nearly_full_disk(smal
     wait_for_diagnosis(first, "disk_space")
     status, text = run(martlet, "can-stop", first, "--ignore-restart")
     assert status == 2 and "S of account APP needs 2 of its 3 replicas and would have 1: n3 has a nearly" in text
-    assert text.count("nearly full") == 1
+    assert text.count("has a nearly full disk") == 1 and "Free any disk" in text
     assert run(martlet, "can-stop", full, "--wait", "30s", "--ignore-restart")[0] == 0
     filler.unlink()
     assert run(martlet, "can-stop", first, "--wait", "30s", "--ignore-restart")[0] == 0

@@ -54,6 +54,13 @@ TEST(Fields, NullKeepsAValueAndOnlySomeEnumerationsHaveAnEmptyName) {
   EXPECT_NE(ErrorOfConfig(R"({"storage":""})"), "");
 }
 
+TEST(Fields, NullInMetadataIsAnEmptyText) {
+  StreamConfig config;
+  EXPECT_EQ(ReadFields(R"({"metadata":{"a":null}})", {}, config), "");
+  EXPECT_EQ(config.metadata, (std::map<std::string, std::string>{{"a", ""}}));
+  EXPECT_NE(ErrorOfConfig(R"({"metadata":{"a":1}})"), "");
+}
+
 TEST(Fields, WhatIsWrittenIsReadAgain) {
   StreamConfig config;
   config.max_bytes = INT64_MIN;
