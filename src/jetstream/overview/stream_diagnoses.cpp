@@ -71,9 +71,8 @@ void DiagnoseServers(Cluster& cluster, std::vector<metrics::Diagnosis>& out) {
           {"member_offline", Severity::kError,
            "Server " + server.name + " is a member of the JetStream cluster and is offline.",
            "Start it or, if it runs, check the routes and run martlet diagnose there. Removing it "
-           "gives up the messages "
-           "that it alone has, so only if it is gone for good, run: nats server cluster "
-           "peer-remove " +
+           "gives up the messages that it alone has, so only if it is gone for good, run: nats "
+           "server cluster peer-remove " +
                server.name});
       out.back().server = server.name;
     } else if (status != nullptr && status->tick_ms >= 3 * raft::Node::kTickMs) {
@@ -134,8 +133,7 @@ metrics::Diagnosis DiagnoseLostMajority(Cluster& cluster, const Assignment& stre
         (is_replaced ? "A server was removed or has a new disk. Start it with the earlier one, or"
                      : "Start " + away +
                            " with its store or, if it runs, check the routes and run martlet "
-                           "diagnose there. Only if the "
-                           "store is lost,") +
+                           "diagnose there. Only if the store is lost,") +
         " restore the stream from a backup, which loses the messages that are newer than "
         "that.";
   }
