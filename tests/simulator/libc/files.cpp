@@ -1,6 +1,7 @@
 // Calls for the disk. There is no /proc, /sys or /etc, and there are no symbolic links.
 #include <climits>
 #include <cstdio>
+#include <cstring>
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -94,8 +95,11 @@ WRAP(access, int, const char* path) { return ToErrno(PlaceAt(AT_FDCWD, path).ino
 WRAP(readlink, ssize_t) { return ToErrno(-ENOENT); }
 
 WRAP(realpath, char*, const char* path, char* into) {
-  std::snprintf(into, PATH_MAX, "%s", path);  // configurations have canonical ones
-  return ::access(path, F_OK) == 0 ? into : nullptr;
+  // Configurations have canonical paths.
+  if (::access(path, F_OK) != 0) return nullptr;
+  if (into == nullptr) return ::strdup(path);
+  std::snprintf(into, PATH_MAX, "%s", path);
+  return into;
 }
 
 // The server reads only files of the system with these.
