@@ -28,6 +28,11 @@ MoveMarks::MoveMarks(const Stream& stream, subject::MoveRank rank)
   }
 }
 
+void MoveMarks::Remove() {
+  marks_.clear();
+  if (all_have_answered_) answered_at_.reset();
+}
+
 bool MoveMarks::AreKnown() {
   const uint64_t now = context_.engine.timers.now();
   if (answered_at_ == nullptr) {
@@ -38,7 +43,8 @@ bool MoveMarks::AreKnown() {
   } else if (*answered_at_ == 0) {
     return false;
   } else if (*answered_at_ < asked_at_ + Host::kClustersTimeoutMs) {
-    return context_.host.HasPassed(route_fence_);
+    all_have_answered_ = context_.host.HasPassed(route_fence_);
+    return all_have_answered_;
   }
   asked_at_ = now;
   answered_at_ = std::make_shared<uint64_t>(0);

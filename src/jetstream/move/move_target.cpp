@@ -60,6 +60,13 @@ void MoveTarget::OnTimer() {
   if (constexpr uint64_t kCheckMs = 500; stream_.config().offloads() && !bucket_check_.Passes())
     return context_.timers.Arm(timer_, kCheckMs);
   if (result_ == MoveReport::Kind::kNone) return Pull();
+  // The source's mark ends with its copy, which this report allows. By then no server may tag for
+  // the source any more, and a message without a tag must be held, even if the arrival comes later.
+  if (result_ == MoveReport::Kind::kComplete && marks_) {
+    if (!marks_->AreKnown()) return context_.timers.Arm(timer_, 1);
+    marks_.reset();
+    context_.awaits_move_tags = false;
+  }
   stream_.storage().Sync();
   if (!stream_.storage().failed()) ReportMove(stream_, result_);
   context_.timers.Arm(timer_, kReportMs);
@@ -95,7 +102,7 @@ void MoveTarget::OnPage(const Incoming& message) {
   if (!listens_ &&
       (page->is_frozen || (outcome == Outcome::kTaken && page->up_to == page->last_sequence)))
     Listen();
-  if (result_ == MoveReport::Kind::kComplete) marks_.reset();
+  if (result_ == MoveReport::Kind::kComplete && marks_) marks_->Remove();
   if (outcome == Outcome::kDiverged) result_ = MoveReport::Kind::kDiverged;
   if (!std::exchange(lacks_room_, outcome == Outcome::kNoRoom) && lacks_room_)
     context_.host.Report(base::LogLevel::kWarning,

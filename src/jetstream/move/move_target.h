@@ -50,7 +50,7 @@ class MoveTarget final : public StreamMove {
   bool lacks_room_ = false;
   MoveCheck bucket_check_{context_, ""};
   MoveReport::Kind result_ = MoveReport::Kind::kNone;
-  std::optional<MoveMarks> marks_;    // until the source has parked
+  std::optional<MoveMarks> marks_;    // until all know that the source has parked
   std::list<Inlet> consumer_inlets_;  // until it has arrived; it has no consumers at first
   HeldRequests held_{stream_};
   Timer timer_ = Timer::Bind<&MoveTarget::OnTimer>(this);

@@ -1,5 +1,6 @@
 #include "session/gateway/gateway_session.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/go_text.h"
@@ -13,6 +14,7 @@
 #include "session/system/barriers.h"
 #include "session/system/linked_servers.h"
 #include "subject/cluster_scope.h"
+#include "subject/move_mark.h"
 #include "subject/supercluster.h"
 
 namespace martlet::session {
@@ -185,8 +187,8 @@ void GatewaySession::Execute(const proto::RouteOp& op) {
     case RouteOpKind::kInfo:
       return OnInfo(op.argument);
     case RouteOpKind::kPing:
-      if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
-      return SendLine("PONG\r\n");
+      if (!held_pongs_.Hold()) SendPong();
+      return;
     case RouteOpKind::kPong:
       return OnPong();
     case RouteOpKind::kErr:
@@ -238,6 +240,7 @@ void GatewaySession::OnInterest(const proto::RouteOp& op) {
   }
   const bool before = interest_->wants_system_api();
   interest_->OnOperation(op, *account);
+  if (adds && !subject::TagInMoveGroup(op.queues).empty()) FlushShards();
   if (interest_->wants_system_api() != before)
     host_.Report(gateway::SystemApiWanted{id(), !before});
   if (op.subject == subject::kLeaderlessMark && op.account == context().options->system_account)
@@ -337,6 +340,24 @@ void GatewaySession::OnPingTimer() {
 void GatewaySession::AskPong(uint64_t barrier) {
   awaited_pongs_.OnPingSent(barrier);
   SendLine("PING\r\n");
+}
+
+// The source of a move takes the PONG after its mark for the end of what is tagged for it. Another
+// shard may have matched such a message before the mark, and not have put it into its ring yet.
+void GatewaySession::FlushShards() {
+  if (!held_pongs_.BeginFlush()) return;
+  context().delivery->pick_fence().AfterAll([&links = context().gateway->links, own = id()] {
+    const auto found = std::ranges::find(links, own, &GatewaySession::id);
+    if (found == links.end()) return;
+    GatewaySession& link = **found;
+    for (uint32_t left = link.held_pongs_.EndFlush(); left > 0 && !link.closing(); --left)
+      link.SendPong();
+  });
+}
+
+void GatewaySession::SendPong() {
+  if (Logs(LogLevel::kTrace)) Log(LogLevel::kTrace, TraceOut("PONG"));
+  SendLine("PONG\r\n");
 }
 
 void GatewaySession::OnMoveMark(subject::AccountId account, std::string_view filter,

@@ -18,6 +18,7 @@
 #include "session/gateway/incoming_moves.h"
 #include "session/gateway/unmatched_messages.h"
 #include "session/heartbeat.h"
+#include "session/held_pongs.h"
 #include "session/intake.h"
 #include "session/peer.h"
 #include "session/route/awaited_pongs.h"
@@ -116,6 +117,8 @@ class GatewaySession final : public delivery::GatewayRecipient {
   void Refuse(std::string_view text, CloseReason reason, std::string_view error = {});
   void Enter(gateway::Register role);
   void OnPingTimer();
+  void FlushShards();
+  void SendPong();
   void OnPong();
   void PublishRoundTrip() const;
   void OnFull() override;
@@ -155,6 +158,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   bool is_registered_ = false;
   Heartbeat heartbeat_;
   AwaitedPongs awaited_pongs_;
+  HeldPongs held_pongs_;
   uint64_t start_ns_;
   uint64_t last_active_ns_;
   base::Timer ping_timer_ = base::Timer::Bind<&GatewaySession::OnPingTimer>(this);

@@ -116,16 +116,13 @@ void RouteSession::Execute(const RouteOp& op) {
 // What was published before is on its way when the answer leaves; and who asks once it is
 // registered has been told all that is wanted here by then.
 void RouteSession::AnswerPing() {
-  if (pings_behind_flushes_.empty()) return SendPong();
-  ++pings_behind_flushes_.back();
+  if (!held_pongs_.Hold()) SendPong();
 }
 
 // Another shard may have matched a message before the peer's last subscription, and not have put it
 // into its ring yet.
 void RouteSession::OnFlushRequest() {
-  constexpr size_t kFlushesMax = 4096;
-  if (!registered_ || pings_behind_flushes_.size() >= kFlushesMax) return;
-  pings_behind_flushes_.push_back(0);
+  if (!registered_ || !held_pongs_.BeginFlush()) return;
   context().delivery->pick_fence().AfterAll([&context = context(), key = key_] {
     if (const auto route = context.routes.find(key); route != context.routes.end())
       AsRoute(*route->second).OnFlushed();
@@ -133,8 +130,7 @@ void RouteSession::OnFlushRequest() {
 }
 
 void RouteSession::OnFlushed() {
-  const uint32_t pings = pings_behind_flushes_.front();
-  pings_behind_flushes_.erase(pings_behind_flushes_.begin());
+  const uint32_t pings = held_pongs_.EndFlush();
   for (uint32_t i = 0; i < pings && !closing(); ++i) SendPong();
 }
 

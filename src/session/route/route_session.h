@@ -14,6 +14,7 @@
 #include "proto/route_parser.h"
 #include "proto/trace_headers.h"
 #include "session/heartbeat.h"
+#include "session/held_pongs.h"
 #include "session/intake.h"
 #include "session/interest/route_interest.h"
 #include "session/peer.h"
@@ -189,7 +190,7 @@ class RouteSession final : public delivery::RouteRecipient {
   // When the peer knows everything.
   uint32_t pongs_owed_ = 0;
   std::vector<uint64_t> barriers_to_ask_;
-  std::vector<uint32_t> pings_behind_flushes_;  // for each flush that is under way
+  HeldPongs held_pongs_;
 
   uint64_t last_active_ns_;
   uint64_t silent_since_ns_ = 0;

@@ -13,6 +13,7 @@
 #include "route.h"
 #include "session/gateway/cluster_interest.h"
 #include "subject/ack_mark.h"
+#include "subject/move_mark.h"
 
 namespace martlet::session {
 namespace {
@@ -84,6 +85,21 @@ TEST_F(GatewayTest, AGroupTakesTheOwnClusterAndThenTheNearest) {
   EXPECT_EQ(far.Take(), crossed + crossed + crossed);
   Feed(client, "SUB a w 1\r\n" + three);
   EXPECT_EQ(near.Take() + far.Take(), "");
+}
+
+TEST_F(GatewayTest, ThePongAfterTheMarkOfAMoveFollowsWhatOtherShardsHaveMatched) {
+  Gateway& link = Outbound("B");
+  Feed(link, "RS+ $G a\r\n");
+  world().Connect(0).Feed("PUB a 1\r\nx\r\n");
+  const std::string mark =
+      subject::MoveGroupOf(subject::MoveRank::kTarget, subject::MoveTagOf("$G", "S", "C", 1));
+  link.Feed("PING\r\nRS+ $G a " + mark + " 1\r\nPING\r\nPING\r\n");
+  world().Turn(1);
+  EXPECT_EQ(link.Take(), "PONG\r\n");
+  Settle();
+  EXPECT_EQ(link.Take(), "RMSG $G a 1\r\nx\r\nPONG\r\nPONG\r\n");
+  link.Feed("PING\r\n");
+  EXPECT_EQ(link.Take(), "PONG\r\n");
 }
 
 TEST_F(GatewayTest, OnlyAYoungInboxGetsThePrefix) {
