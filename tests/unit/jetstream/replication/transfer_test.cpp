@@ -243,6 +243,13 @@ class Maintenance {
     }
   }
 
+  std::string RecoverAndCheckSafety() {
+    if (!world.StartAll()) return "no recovery: " + world.Complaint();
+    // Servers are healthy during a transfer, which goes on only once its frames arrive again.
+    world.Await([&] { return world.LeaderOf("S") != nullptr; }, 3000);
+    return traffic.CheckSafety();
+  }
+
   ClusterWorld world;
   Traffic traffic{world};
 
@@ -303,34 +310,41 @@ TEST(Transfer, PausesAStreamForAFewRoundTrips) {
 }
 
 // The seed chooses the moment, which covers all steps of a transfer.
-TEST(Transfer, StoresNothingTwiceIfAServerFailsMeanwhile) {
-  ForEachSeed(Rounds(60U), [](Maintenance& cluster, uint64_t seed) {
-    ClusterWorld& world = cluster.world;
-    ClusterWorld::Server* const leader = world.LeaderOf("S");
-    const auto successor = std::ranges::find_if(world.servers, [&](ClusterWorld::Server& one) {
-      return &one != leader && one.Find("S") != nullptr;
-    });
-    cluster.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
-                R"({"placement":{"preferred":")" + successor->name + "\"}}");
-    world.Pass(seed % 60);
-    ClusterWorld::Server& victim = world.random.Below(2) == 0 ? *leader : *successor;
-    switch (world.random.Below(4)) {
-      case 0:
-        victim.PauseUntil(world.now() + world.random.Below(2500));
-        break;
-      case 1:
-        world.lost_frames_in_100 = 50;
-        break;
-      default:
-        victim.Kill(world.random.Below(2) == 0);
-    }
-    world.Pass(100);
-    cluster.traffic.Stop();
-    world.lost_frames_in_100 = 0;
-    // The last lost frames may have begun an election.
-    world.Await([&] { return world.LeaderOf("S") != nullptr; }, 3000);
-    return world.StartAll() ? cluster.traffic.CheckSafety() : "no recovery: " + world.Complaint();
+std::string FailDuringTransfer(Maintenance& cluster, uint64_t seed) {
+  ClusterWorld& world = cluster.world;
+  ClusterWorld::Server* const leader = world.LeaderOf("S");
+  const auto successor = std::ranges::find_if(world.servers, [&](ClusterWorld::Server& one) {
+    return &one != leader && one.Find("S") != nullptr;
   });
+  cluster.Ask("$JS.API.STREAM.LEADER.STEPDOWN.S",
+              R"({"placement":{"preferred":")" + successor->name + "\"}}");
+  world.Pass(seed % 60);
+  ClusterWorld::Server& victim = world.random.Below(2) == 0 ? *leader : *successor;
+  switch (world.random.Below(4)) {
+    case 0:
+      victim.PauseUntil(world.now() + world.random.Below(2500));
+      break;
+    case 1:
+      world.lost_frames_in_100 = 50;
+      break;
+    default:
+      victim.Kill(world.random.Below(2) == 0);
+  }
+  world.Pass(100);
+  cluster.traffic.Stop();
+  world.lost_frames_in_100 = 0;
+  return cluster.RecoverAndCheckSafety();
+}
+
+TEST(Transfer, StoresNothingTwiceIfAServerFailsMeanwhile) {
+  ForEachSeed(Rounds(60U), FailDuringTransfer);
+}
+
+TEST(Transfer, EndsAfterLostFramesHaveDelayedItForSeconds) {
+  constexpr uint64_t kSeed = 182034452;
+  Maintenance cluster(kSeed);
+  EXPECT_EQ(FailDuringTransfer(cluster, kSeed), "");
+  EXPECT_EQ(cluster.world.LeaderOf("S"), &cluster.world.servers[0]);
 }
 
 // The seed chooses the moment.
@@ -351,7 +365,7 @@ TEST(Transfer, StoresNothingTwiceIfTheDiskOfTheSuccessorFailsMeanwhile) {
     cluster.traffic.Stop();
     successor->disk->Heal();
     if (!goes_on) return std::string("no other member leads");
-    return world.StartAll() ? cluster.traffic.CheckSafety() : "no recovery: " + world.Complaint();
+    return cluster.RecoverAndCheckSafety();
   });
 }
 
