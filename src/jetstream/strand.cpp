@@ -187,15 +187,20 @@ void Strand::CheckConsumers() {
 
 void Strand::Deliver() {
   constexpr size_t kMessagesInTurn = 256;  // of one consumer; then the next one has its turn
+  // Consumers of large messages share the slice in rounds. Otherwise the first one would take all
+  // that may wait for a commit, and a slow disk would keep the others waiting.
+  constexpr size_t kBytesInRound = 256 << 10;
   const Slice slice(*this);
   if (base::OnSimulatedState != nullptr && stream != nullptr) {
     for (const auto& [name, consumer] : stream->consumers()) consumer->CheckIsNotStalled();
   }
-  ready.DrainWhile([&](Consumer& consumer) {
-    ++steps;
-    consumer.Deliver(kMessagesInTurn);
-    return slice.has_room();
-  });
+  for (bool has_more = true; std::exchange(has_more, false) && slice.has_room();) {
+    ready.DrainWhile([&](Consumer& consumer) {
+      ++steps;
+      has_more |= consumer.Deliver(kMessagesInTurn, kBytesInRound);
+      return slice.has_room();
+    });
+  }
   if (std::exchange(holds_deliveries, false)) commits->Commit();
 }
 

@@ -376,25 +376,32 @@ Consumer::Found Consumer::FindNext(NextDelivery& next) {
   return Found::kNothing;
 }
 
-void Consumer::Deliver(size_t messages_max) {
+bool Consumer::Deliver(size_t messages_max, size_t bytes_max) {
   Found found = Found::kNothing;
   shared_.pace_timer().Disarm();
   FollowPurges();
   if (IsSimulated()) CheckInvariants();
   int64_t turn_ns = context_.now();
-  for (size_t sent = 0;; ++sent) {
+  for (size_t sent = 0, bytes = 0;; ++sent) {
     if (pause_.is_active() ||
         (config_.is_push() ? !push_.bound() || push_.stalls() : pull_.waiting() == 0)) {
       break;
     }
-    if (sent == messages_max || context_.host.IsCongested()) return shared_.ContinueDelivery();
+    if (sent == messages_max || bytes >= bytes_max || context_.host.IsCongested()) {
+      shared_.ContinueDelivery();
+      return bytes >= bytes_max;
+    }
     NextDelivery next;
     found = FindNext(next);
     // The clock moves if a read has waited, and the client may have gone meanwhile.
     if (sent == 0 || context_.now() != turn_ns) context_.served_reply.clear();
     turn_ns = context_.now();
     if (found != Found::kMessage) break;
-    if (stream_.expiry().Withholds(next.message)) return shared_.ContinueDelivery();
+    if (stream_.expiry().Withholds(next.message)) {
+      shared_.ContinueDelivery();
+      return false;
+    }
+    bytes += next.message.body.size();
     context_.steps += StepsFor(next.message.body.size());
     if (!Send(next)) break;
   }
@@ -409,6 +416,7 @@ void Consumer::Deliver(size_t messages_max) {
     pull_.FailWithoutWait();
   // Waiting clients learn what has become of their requests.
   if (!config_.is_push()) CheckRequests(found != Found::kBlocked && !shared_.pace_timer().armed());
+  return false;
 }
 
 void Consumer::CheckRequests(bool at_end) {

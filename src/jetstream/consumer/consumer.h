@@ -157,8 +157,9 @@ class Consumer {
   /// Another stream has copies of all messages up to a sequence: they count as acknowledged.
   void Pass(uint64_t up_to);
 
-  /// Delivers messages, up to the given number. If there are more, it stays in Context::ready.
-  void Deliver(size_t messages_max);
+  /// Delivers messages until it reaches one of the limits. If there are more, it stays in
+  /// Context::ready. True: it has reached the limit of bytes.
+  bool Deliver(size_t messages_max, size_t bytes_max);
   /// For the simulator: if a client waits and a message is due, a turn to deliver is planned.
   void CheckIsNotStalled() const;
   /// Whether its inactive threshold has passed. If not, it sets its timer again.

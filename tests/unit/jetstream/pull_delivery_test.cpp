@@ -1,4 +1,4 @@
-// Updates of the priority policy while requests wait.
+// Pull requests that wait: for an update of the priority policy, or for other consumers.
 #include <string>
 
 #include <gmock/gmock.h>
@@ -50,6 +50,24 @@ TEST_F(PolicyUpdate, OrdersTheWaitingRequests) {
   SetPolicy("prioritized");
   world.Ask("S", "1");
   EXPECT_EQ(world.TakeSent("high").size(), 1u);
+}
+
+TEST(LargeMessages, ConsumersShareATurn) {
+  constexpr size_t kMessages = 40;
+  World world(nullptr);
+  world.Ask("$JS.API.STREAM.CREATE.S", R"({"name":"S","storage":"memory"})");
+  for (size_t i = 0; i < kMessages; ++i) world.Ask("S", std::string(128 << 10, 'x'));
+  for (const std::string name : {"a", "b"}) {
+    world.Ask("$JS.API.CONSUMER.CREATE.S." + name,
+              R"({"stream_name":"S","config":{"durable_name":")" + name + R"("}})");
+  }
+  for (const std::string name : {"a", "b"})
+    world.Publish("$JS.API.CONSUMER.MSG.NEXT.S." + name, std::to_string(kMessages), "in");
+  world.Work();
+  std::string order;
+  for (const World::Sent& one : world.TakeSent("in")) order += one.reply.at(sizeof("$JS.ACK.S"));
+  EXPECT_EQ(order.size(), 2 * kMessages);
+  EXPECT_THAT(order, testing::Not(testing::ContainsRegex("a{5}|b{5}")));
 }
 
 }  // namespace
