@@ -71,13 +71,15 @@ bool RequestPerformer::LeadsMeta(const Account& account, const RequestTarget& ta
   }
   if (!is_about_stream) return true;
   const StreamKey key = {account.name(), std::string(target.name)};
-  if (cluster_.state().Find(key) != nullptr) {
-    // It was created meanwhile, and its leader may have performed the request.
-    table_.Move(id, target.repeats ? State::kReturned : State::kLeft, now());
-    return false;
+  if (cluster_.state().Find(key) == nullptr) {
+    if (table_.Find(id) != nullptr) cluster_.receipts().AwaitLast(key);
+    // "Not found" was true for a moment, unless the stream has only been in another cluster.
+    const auto returned = cluster_.state().Find(key);
+    if (returned == nullptr || returned->config.moves() == 0) return true;
   }
-  if (table_.Find(id) != nullptr) cluster_.receipts().AwaitLast(key);
-  return true;
+  // It was created meanwhile, and its leader may have performed the request.
+  table_.Move(id, target.repeats ? State::kReturned : State::kLeft, now());
+  return false;
 }
 
 bool RequestPerformer::IsHarmless(const Account& account, const Context& turn,
