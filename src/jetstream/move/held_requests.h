@@ -24,6 +24,11 @@ class HeldRequests {
   explicit HeldRequests(Stream& stream) : stream_(stream) {}
 
   bool empty() const { return held_.empty(); }
+  /// Whether only the time for the arrival is left before the oldest would be refused.
+  bool IsUrgent() const {
+    constexpr uint64_t kArrivalMs = 500;
+    return !empty() && context_.timers.now() + kArrivalMs >= held_.front().until;
+  }
   void Add(const Incoming& message, bool is_for_consumer);
   /// The stream serves, and handles them all.
   void Release();

@@ -30,7 +30,7 @@ MoveMarks::MoveMarks(const Stream& stream, subject::MoveRank rank)
 
 void MoveMarks::Remove() {
   marks_.clear();
-  if (all_have_answered_) answered_at_.reset();
+  answered_at_.reset();
 }
 
 bool MoveMarks::AreKnown() {
@@ -43,8 +43,7 @@ bool MoveMarks::AreKnown() {
   } else if (*answered_at_ == 0) {
     return false;
   } else if (*answered_at_ < asked_at_ + Host::kClustersTimeoutMs) {
-    all_have_answered_ = context_.host.HasPassed(route_fence_);
-    return all_have_answered_;
+    return context_.host.HasPassed(route_fence_);
   }
   asked_at_ = now;
   answered_at_ = std::make_shared<uint64_t>(0);

@@ -28,8 +28,7 @@ class MoveMarks {
   /// Whether all servers know the subscriptions before the first call, and what they have sent
   /// until then has come. Call it again and again.
   bool AreKnown();
-  /// Removes the marks. AreKnown() then tells whether all servers know that. After a timeout it
-  /// does not wait for the silent server again, because requests are being held.
+  /// Removes the marks. AreKnown() then tells whether all servers know that.
   void Remove();
 
  private:
@@ -39,7 +38,6 @@ class MoveMarks {
   uint64_t ends_at_ = 0;
   uint64_t route_fence_ = 0;
   uint64_t asked_at_ = 0;
-  bool all_have_answered_ = false;
   std::shared_ptr<uint64_t> answered_at_;  // 0: not yet
 };
 

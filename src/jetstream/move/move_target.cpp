@@ -63,7 +63,7 @@ void MoveTarget::OnTimer() {
   // The source's mark ends with its copy, which this report allows. By then no server may tag for
   // the source any more, and a message without a tag must be held, even if the arrival comes later.
   if (result_ == MoveReport::Kind::kComplete && marks_) {
-    if (!marks_->AreKnown()) return context_.timers.Arm(timer_, 1);
+    if (!marks_->AreKnown() && !held_.IsUrgent()) return context_.timers.Arm(timer_, 1);
     marks_.reset();
     context_.awaits_move_tags = false;
   }
@@ -102,7 +102,10 @@ void MoveTarget::OnPage(const Incoming& message) {
   if (!listens_ &&
       (page->is_frozen || (outcome == Outcome::kTaken && page->up_to == page->last_sequence)))
     Listen();
-  if (result_ == MoveReport::Kind::kComplete && marks_) marks_->Remove();
+  if (result_ == MoveReport::Kind::kComplete && marks_) {
+    marks_->Remove();
+    switches_until_ = context_.timers.now() + kSwitchMs;
+  }
   if (outcome == Outcome::kDiverged) result_ = MoveReport::Kind::kDiverged;
   if (!std::exchange(lacks_room_, outcome == Outcome::kNoRoom) && lacks_room_)
     context_.host.Report(base::LogLevel::kWarning,
