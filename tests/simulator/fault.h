@@ -108,6 +108,7 @@ class Fault {
       NatsClient client(world_, chance_, absl::StrCat("operator", Now()));
       Trace("FAULT", subject + " " + body);
       client.StartRequest(subject, body);
+      client.Idle(kMicrosecond);  // only then is it written
       world_.StayBusy(500 * kMillisecond);
       host =
           AwaitRareState(kStepsOfMove[chance_.Bits() % kStepsOfMove.size()], Now() + 2 * kSecond);

@@ -31,7 +31,7 @@ simulator = executable('simulator', 'accounts.cpp', 'deployment.cpp', 'excuses.c
   'workloads/computed.cpp', 'workloads/model.cpp', 'workloads/rights.cpp', 'workloads/failover.cpp', 'workloads/offload.cpp',
   'workloads/batches.cpp', 'workloads/bulk.cpp', 'workloads/wills.cpp', 'workloads/workloads.cpp',
   'workloads/key_value.cpp', 'workloads/life_cycle.cpp', 'workloads/mqtt.cpp', 'workloads/names.cpp', 'workloads/pub_sub.cpp',
-  'workloads/dashboard.cpp', 'workloads/eager.cpp', 'workloads/fast_batches.cpp',
+  'workloads/dashboard.cpp', 'workloads/eager.cpp', 'workloads/fast_batches.cpp', 'workloads/moves.cpp',
   'workloads/service.cpp', 'workloads/stores.cpp', 'workloads/folders.cpp', 'workloads/stream.cpp', 'workloads/unsynced.cpp',
   objects: martlet_server.extract_all_objects(recursive: false),
   link_whole: [simulator_os, delivery_lib, shard_lib, jetstream_lib, store_lib],

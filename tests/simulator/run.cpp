@@ -180,6 +180,8 @@ RunKind PickKind(Chance& chance, const RunOptions& options) {
     return {Shape::kAny, Faults::kAll, "stores"};
   if (options.workload == "folders" || (is_free && options.seed % 37 == 0))
     return {Shape::kSmall, Faults::kAll, "folders"};
+  if (options.workload == "moves" || (is_free && options.seed % 41 == 0))
+    return {Shape::kSupercluster, Faults::kNone, "moves"};
   if (is_free && options.seed % 21 == 7) return {Shape::kSupercluster, Faults::kAll, "names"};
   // A small run with one workload takes a fifth of the time, and meets as many faults of a store.
   if (is_free && options.seed % 3 != 0) return {Shape::kSmall, Faults::kAll, {}};
@@ -200,7 +202,7 @@ void AddSyncInterval(World& world) {
 
 void RunWorld(Chance& chance, const RunOptions& options) {
   const auto [shape, faults, workload] = PickKind(chance, options);
-  const char* const kind = IsAccidents(workload)    ? "accidents of stores"
+  const char* const kind = IsAccidents(workload)    ? "scripted accidents"
                            : shape == Shape::kSmall ? "a small run"
                                                     : "a large run";
   Trace("plan", absl::StrCat(kind, "; faults: ", kFaultNames.at(static_cast<size_t>(faults))));
@@ -223,6 +225,7 @@ void RunWorld(Chance& chance, const RunOptions& options) {
                          [](const Node* node) { return *node->process().heap_use; });
   workload == "stores"    ? RunStores(world, chance)
   : workload == "folders" ? RunFolders(world, chance)
+  : workload == "moves"   ? RunMoves(world, chance)
                           : RunWorkloads(world, chance, workload);
   CheckSilence(world);
   CheckInterestEnds(world, chance);

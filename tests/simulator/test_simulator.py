@@ -1,4 +1,5 @@
 """Whole servers from a seed: see docs/internals/simulator.md."""
+import re
 import subprocess
 
 import pytest
@@ -43,6 +44,19 @@ def test_it_notices_disks_that_ignore_syncs(simulate):
     seed = next(seed for seed in range(100)
                 if "no fault explains an error" in simulate("--ignore-syncs", *options, seed).stdout)
     assert simulate(*options, seed).returncode == 0
+
+
+@pytest.mark.parametrize("seed", range(fresh_seeds.fresh_seed(1), fresh_seeds.fresh_seed(1) + 6))
+def test_a_move_loses_no_publish_if_links_are_slow(simulate, seed):
+    done = simulate("--workload", "moves", "--seed", seed)
+    assert done.returncode == 0, done.stdout
+
+
+def test_some_faults_begin_at_a_step_of_a_move(simulate):
+    # The first eight characters of a line are its time to a tenth of a millisecond.
+    aimed = re.compile(r"^(.{8}).*(?:of a move|a move is|a stream arrives).*\n(?:\1.*\n)*?\1\d+ FAULT", re.MULTILINE)
+    assert any(aimed.search(simulate("--supercluster", "--faults", "all", "--seed", seed, "--trace").stdout)
+               for seed in range(7, 40))
 
 
 def test_a_run_that_counts_states_fails_if_it_misses_one(simulate):

@@ -226,6 +226,10 @@ std::optional<Message> NatsClient::FinishRequest(uint64_t id, const Errors& expe
   if (error == 0 || expected.contains(error)) return request.answer;
   if (request.is_excused) return std::nullopt;
   if (error == 10008 && ChangesMovedStream(world_, request.subject)) return std::nullopt;
+  // docs/internals/supercluster.md: "The target refuses what it has held for 3 s"
+  if (error == 408 && !world_.moved_streams.empty() &&
+      MayHaveMetFailure(request.subject, request.began))
+    return std::nullopt;
   Fail(absl::StrCat("error ", error),
        Label() + " " + request.subject + ": " + request.answer->Describe());
 }

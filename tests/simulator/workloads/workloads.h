@@ -32,8 +32,11 @@ void RunUnsynced(World& world, Chance& chance);
 /// In the place of all others, and of their faults.
 void RunStores(World& world, Chance& chance);
 void RunFolders(World& world, Chance& chance);
-/// Whether it names one of these two.
-inline bool IsAccidents(std::string_view name) { return name == "stores" || name == "folders"; }
+void RunMoves(World& world, Chance& chance);
+/// Whether it names one of these three.
+inline bool IsAccidents(std::string_view name) {
+  return name == "stores" || name == "folders" || name == "moves";
+}
 
 struct Workload {
   const char* name;
