@@ -82,11 +82,16 @@ if cxx.get_id() == 'clang' or clang.found()
 endif
 if libfuzzer == []
   test('fuzzing', python3, args: [skipped_without, 'clang-22 and libclang-rt-22-dev'], suite: 'fuzzing')
+else
+  # It was compiled with an older C++ library, so it must keep its own copies of that library's templates. Ours
+  # read the length of a new string, which its inlined constructors leave uninitialized.
+  libfuzzer = [custom_target('libfuzzer', input: libfuzzer, output: 'libfuzzer.o',
+    command: ['sh', '-c', 'ld -r --force-group-allocation --whole-archive "$0" -o "$1" && ' +
+                          'objcopy --wildcard --localize-symbol="_Z*" "$1"', '@INPUT@', '@OUTPUT@'])]
 endif
 
-replay_main = static_library('replay_main', 'replay_main.cpp',
-  cpp_args: libfuzzer == [] ? [] : ['-DMARTLET_HAS_LIBFUZZER'],
-  dependencies: declare_dependency(link_args: libfuzzer), override_options: test_options)
+replay_main = static_library('replay_main', 'replay_main.cpp', libfuzzer,
+  cpp_args: libfuzzer.length() == 0 ? [] : ['-DMARTLET_HAS_LIBFUZZER'], override_options: test_options)
 
 foreach target : fuzz_targets
   name = target[0]
@@ -95,7 +100,7 @@ foreach target : fuzz_targets
     include_directories: fuzz_includes,
     dependencies: [tests_precompiled_dep, target[1]], override_options: test_options)
   test('replay-' + name, replay, args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
-  if libfuzzer != []
+  if libfuzzer.length() > 0
     test('fuzzing-' + name, python3, args: [files('fuzz_briefly.py'), name, replay], suite: 'fuzzing')
   endif
   if name == 'handover'
