@@ -34,6 +34,8 @@ class GatewayRecipient : public Session {
   /// kGatewayMark.
   void Deliver(const Message& message, std::string_view queues, Origin origin);
   uint64_t pending_bytes() const { return outbound().pending_bytes(); }
+  /// Before Deliver(), if the message's publisher is held.
+  void ExpectFromHeld(uint64_t bytes) { deliveries_.AddOfHeld(bytes, pending_bytes()); }
   /// Whether publishers should wait for it; see GatewayPace.
   bool is_full() {
     const uint64_t pending = outbound().pending_bytes();

@@ -53,6 +53,8 @@ class LeafOutput {
   size_t pending_bytes() const {
     return compressed_.pending_bytes() + connection_.outbound().pending_bytes();
   }
+  /// Before Deliver(), if the message's publisher is held.
+  void ExpectFromHeld(uint64_t bytes) { deliveries_.AddOfHeld(bytes, pending_bytes()); }
 
  private:
   Outbound& out() { return compressed_.in_front_of(connection_.outbound()); }

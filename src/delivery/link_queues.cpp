@@ -36,9 +36,15 @@ void LinkQueues::OnFull(subject::RouteKey key, const Message& message, const Sou
   Publisher& publisher =
       link.publishers.try_emplace(source.id, Publisher{source.shard}).first->second;
   if (publisher.bytes >= kPublisherBytes) return;
-  publisher.bytes +=
-      message.count * (message.subject.size() + message.reply.size() + message.payload.size());
+  publisher.bytes += BytesOnLink(message);
   if (publisher.bytes >= kPublisherBytes) peers_.HoldPublisher(source.id, source.shard);
+}
+
+bool LinkQueues::HoldsForFullLink(subject::RouteKey key, const Source& source) const {
+  const auto link = full_.find(key);
+  if (link == full_.end() || source.origin != Origin::kClient) return false;
+  const auto publisher = link->second.publishers.find(source.id);
+  return publisher != link->second.publishers.end() && publisher->second.bytes >= kPublisherBytes;
 }
 
 std::optional<uint64_t> LinkQueues::SentIfFull(subject::RouteKey key) const {

@@ -22,6 +22,11 @@ class PeerFanout;
 /// Names a leaf link to the other members of the cluster, which know only its origin.
 std::string NameOfLeafLink(std::string_view account, std::string_view origin);
 
+/// About as many as it takes in a link's queue.
+inline uint64_t BytesOnLink(const Message& message) {
+  return message.count * (message.subject.size() + message.reply.size() + message.payload.size());
+}
+
 /// A link is full from when its queue exceeds full_bytes() until half of that is left. Meanwhile it
 /// is in FullLinks, so the deliveries of streams that would take it wait. A client waits too once
 /// it has added kPublisherBytes of messages that expect an answer. Other publishers go on.
@@ -49,6 +54,10 @@ class LinkQueues {
     if (pending > full_bytes()) [[unlikely]]
       OnFull(key, message, source);
   }
+  /// Whether the publisher waits for that link, so that the message was already on its way.
+  bool Holds(subject::RouteKey key, const Source& source) const {
+    return !full_.empty() && HoldsForFullLink(key, source);
+  }
   /// A route has no room. It holds its publishers itself.
   [[gnu::noinline]] void OnRouteFull(subject::RouteKey key) { Add(key); }
 
@@ -65,6 +74,7 @@ class LinkQueues {
     absl::flat_hash_map<uint64_t, Publisher> publishers;
   };
 
+  [[gnu::noinline]] bool HoldsForFullLink(subject::RouteKey key, const Source& source) const;
   Link& Add(subject::RouteKey key);
   [[gnu::noinline]] void OnFull(subject::RouteKey key, const Message& message,
                                 const Source& source);

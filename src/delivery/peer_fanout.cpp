@@ -214,6 +214,8 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
     const auto gateway = core_.gateways.find(key);
     if (gateway != core_.gateways.end()) {
       GatewayRecipient& link = *gateway->second;
+      if (queues_.Holds(key, source)) [[unlikely]]
+        link.ExpectFromHeld(BytesOnLink(message));
       DeliverToGateway(link, queues, message, source);
       return queues_.OnQueued(key, link.pending_bytes(), message, source);
     }
@@ -223,6 +225,8 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
     return core_.stats.lost_routes.Add(message.count);
   LeafOutput& output = *found->second.output;
   const LeafPeer& peer = *found->second.peer;
+  if (queues_.Holds(key, source)) [[unlikely]]
+    output.ExpectFromHeld(BytesOnLink(message));
   const auto send = [&](const Message& sent) {
     if (output.marks() && ReachesRoutes(message, source, *core_.options)) [[unlikely]]
       return output.DeliverMarked(sent, queues, peer.takes_headers, source.origin);

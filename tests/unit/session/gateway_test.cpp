@@ -485,6 +485,30 @@ TEST_F(GatewayPressure, TheBuffersOfTheNextLinkToASlowRegionHoldNobody) {
   EXPECT_TRUE(next.session.closing());
 }
 
+TEST(GatewayRequests, ThoseOnTheirWayFromAnotherShardDoNotCloseTheLink) {
+  constexpr size_t kCount = 30;
+  constexpr size_t kBytes = 100'000;
+  Options options;
+  options.max_pending_bytes = 1 << 20;
+  struct Servers : GatewayWorld {
+    explicit Servers(const Options& limited) : GatewayWorld(limited) { Feed(link, "RS+ $G a\r\n"); }
+    void PublishAtOnce(const std::string& operation) {
+      Client& client = world().Connect(0);
+      for (size_t i = 0; i < kCount; ++i) client.Feed(operation);
+      Settle();
+    }
+    Gateway& link = Outbound("B");
+  };
+  const std::string rest = std::to_string(kBytes) + "\r\n" + std::string(kBytes, 'x') + "\r\n";
+  Servers with_replies(options);
+  with_replies.PublishAtOnce("PUB a in " + rest);
+  EXPECT_FALSE(with_replies.link.session.closing());
+  EXPECT_GT(with_replies.link.session.pending_bytes(), kCount * kBytes);
+  Servers without(options);
+  without.PublishAtOnce("PUB a " + rest);
+  EXPECT_TRUE(without.link.session.closing());
+}
+
 struct Hearer final : ClusterInterest::Listener {
   void Tell(const ClusterInterest::Wanted& wanted, bool on) override {
     const std::string name(wanted.subject);
