@@ -31,8 +31,8 @@ if get_option('companion')
   gateway_streams += ['--martlet', martlet_cli]
 endif
 gateway_streams_env = has_replication ? {} : {'MARTLET_WITHOUT_REPLICATION': '1'}
-foreach part : ['1', '2']
-  test('gateways-streams-' + part, python3, args: gateway_streams + ['-m', 'not reference', '--part', part + '/2'],
+foreach part : ['1', '2', '3']
+  test('gateways-streams-' + part, python3, args: gateway_streams + ['-m', 'not reference', '--part', part + '/3'],
     env: gateway_streams_env, suite: 'integration')
 endforeach
 if sanitizer == 'none'

@@ -1,7 +1,8 @@
 foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cluster'} : {})
-  foreach part : ['1', '2', '3']
+  parts = name == '' ? ['1', '2', '3'] : ['1', '2', '3', '4', '5', '6']
+  foreach part : parts
     test('saved-stores' + name + '-' + part, python3,
-      args: pytest + ['-k', cases, '--part', part + '/3', files('test_saved_stores.py')],
+      args: pytest + ['-k', cases, '--part', '@0@/@1@'.format(part, parts.length()), files('test_saved_stores.py')],
       suite: ['integration', 'always'])
   endforeach
 endforeach
