@@ -236,13 +236,15 @@ def test_equal_publishes_without_replies_are_each_stored_once_through_moves(stag
             for region in ("west", "east", "west"):
                 # A build with a sanitizer copies hardly faster than they publish, so each move would take longer.
                 admin.api("STREAM.PURGE.S")
-                before = admin.about("S")["state"]["first_seq"]
+                first = admin.about("S")["state"]["first_seq"]
                 move(admin, "S", region)
+                state = admin.about("S")["state"]
+                assert state["messages"] == state["last_seq"] + 1 - first
         finally:
             is_done.set()
     for publisher in publishers:
         publisher.put("s")
-    assert before - 1 + admin.count("S") == sum(count.result() for count in counts) + 2 * len(publishers)
+    assert first - 1 + admin.count("S") == sum(count.result() for count in counts) + 2 * len(publishers)
 
 
 # A get that is on its way to a follower of the source can be lost: see docs/internals/edge-cases.md.
