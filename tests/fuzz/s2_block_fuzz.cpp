@@ -5,7 +5,8 @@
 //
 // Held to be true, whatever comes: nothing outside of block and output is touched (both have memory
 // of exactly their size); a decoder that goes byte by byte agrees on every block that is sound,
-// and on which ones are not; what Snappy's own decoder takes is taken, with the same result.
+// and on which ones are not; what Snappy's own decoder takes is taken, with the same result, unless
+// a length overflowed there.
 #include <cstdint>
 #include <cstring>
 #include <memory>
@@ -37,6 +38,9 @@ class PlainDecoder {
     return out_.size() == bytes_ ? std::optional(out_) : std::nullopt;
   }
 
+  // Snappy 1.1.9 computes a literal's length in 32 bits, so it reads the longest one as empty.
+  bool overflows_snappy() const { return overflows_snappy_; }
+
  private:
   bool Number(size_t bytes, size_t& number) {
     const std::string_view text = input_.Take(bytes);
@@ -51,6 +55,7 @@ class PlainDecoder {
     size_t bytes = code;
     if (code >= 60 && !Number(code - 59, bytes)) return false;
     const std::string_view text = input_.Take(++bytes);
+    overflows_snappy_ = bytes > UINT32_MAX;
     if (text.size() < bytes || bytes_ - out_.size() < bytes) return false;
     out_ += text;
     return true;
@@ -86,6 +91,7 @@ class PlainDecoder {
   const size_t bytes_;
   std::string out_;
   size_t offset_ = 0;
+  bool overflows_snappy_ = false;
 };
 
 size_t ClaimBytes(std::string_view block) {
@@ -112,11 +118,11 @@ void Check(std::string_view block) {
   const std::unique_ptr<char[]> out(new char[*bytes]);
   const absl::Status status = DecodeBlock(block, {out.get(), *bytes});
   const std::string_view decoded(out.get(), *bytes);
-  const std::optional<std::string> plain =
-      PlainDecoder(block.substr(ClaimBytes(block)), *bytes).Run();
+  PlainDecoder decoder(block.substr(ClaimBytes(block)), *bytes);
+  const std::optional<std::string> plain = decoder.Run();
   CHECK(status.ok() == plain.has_value());
   if (plain) CHECK(decoded == *plain);
-  CheckAgainstSnappy(block, decoded, status.ok());
+  if (!decoder.overflows_snappy()) CheckAgainstSnappy(block, decoded, status.ok());
 }
 
 }  // namespace
