@@ -4,7 +4,7 @@ if is_variable('martlet_server') and is_variable('data_cli')
     foreach name : has_replication ? ['single', 'replicas', 'folders'] : ['single']
       test('offload-' + name + '-' + backend, python3,
         args: pytest + ['--martlet', data_cli, '--backends', backend, files('test_offload_' + name + '.py')],
-        suite: 'integration', priority: 1)
+        suite: ['integration'] + (name == 'single' ? [] : ['heavy']), priority: 1)
     endforeach
   endforeach
   if sanitizer == 'none'

@@ -27,7 +27,13 @@ replication_test = executable('replication_test',
   include_directories: include_directories('../../store'),
   dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
   override_options: test_options)
-test('replication', replication_test, suite: ['unit', 'heavy'], protocol: 'gtest')
+# In three groups, because a third of all cases does not end in time under a sanitizer. The last group takes the rest.
+request_cases = 'Receipts.*:RecordedRequests.*:RequestTable.*'
+scenario_cases = 'Scenario*:EachLoss/*:Repair.*'
+foreach name, cases : {'replication-requests': request_cases, 'replication-scenarios': scenario_cases,
+                       'replication': '-' + request_cases + ':' + scenario_cases}
+  test(name, replication_test, args: '--gtest_filter=' + cases, suite: ['unit', 'heavy'], protocol: 'gtest')
+endforeach
 test('long-replication', replication_test, args: '--gtest_filter=Simulation.Loses*',
   env: {'MARTLET_SEEDS': '100000'}, suite: 'long', protocol: 'gtest', timeout: 14400)
 test('long-work-queue', replication_test, args: '--gtest_filter=WorkQueue.*',
