@@ -1,5 +1,5 @@
 project('martlet', 'cpp',
-  version: '0.4.0',
+  version: '0.5.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
   # In blocks of files a whole build takes a third of the time; -Dunity=off compiles each for itself.

@@ -26,7 +26,7 @@ config:
 container:
   image:
     repository: registry.example.com/martlet
-    tag: 0.4.0
+    tag: 0.5.0
   env:
     APP_PASSWORD:
       valueFrom:

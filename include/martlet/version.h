@@ -3,7 +3,7 @@
 
 namespace martlet {
 
-inline constexpr char kVersion[] = "0.4.0";
+inline constexpr char kVersion[] = "0.5.0";
 
 /// The nats-server release whose behaviour is reproduced. INFO contains it as `version`, because
 /// clients use it to decide which features a server has.
