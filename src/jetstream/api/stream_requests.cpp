@@ -28,7 +28,7 @@ struct StreamRequest : StreamConfig {
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
-    StreamConfig::Fields(field, self);
+    StreamConfig::Fields(field, static_cast<StreamConfig&>(self));
     field("pedantic", self.pedantic);
   }
 };

@@ -5,6 +5,7 @@
 
 #include "jetstream/api/system_requests.h"
 #include "jetstream/replication/cluster_info.h"
+#include "jetstream/replication/replica/replica.h"
 #include "jetstream/strands.h"
 #include "jetstream/stream/durability.h"
 #include "jetstream/supercluster/supercluster.h"

@@ -5,6 +5,7 @@
 
 #include "accounts/stream_access.h"
 #include "delivery/accounts.h"
+#include "shard/stream/stream_interest.h"
 
 namespace martlet::shard {
 
