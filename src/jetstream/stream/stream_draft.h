@@ -127,7 +127,7 @@ struct ForeignStream : StreamConfig {
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
-    StreamConfig::Fields(field, self);
+    StreamConfig::Fields(field, static_cast<StreamConfig&>(self));
     field("created", self.created);
   }
 };
@@ -137,7 +137,7 @@ struct ForeignConsumer : ConsumerConfig {
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
-    ConsumerConfig::Fields(field, self);
+    ConsumerConfig::Fields(field, static_cast<ConsumerConfig&>(self));
     field("created", self.created);
   }
 };
