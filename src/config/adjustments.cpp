@@ -35,6 +35,15 @@ void WarnOfCallout(const Options& options, std::vector<std::string>& lines) {
   }
 }
 
+void WarnOfCookies(const WebsocketOptions& web, std::vector<std::string>& lines) {
+  const bool has_cookies = !web.user_cookie.empty() || !web.password_cookie.empty() ||
+                           !web.token_cookie.empty() || !web.jwt_cookie.empty();
+  if (!has_cookies || web.same_origin || !web.allowed_origins.empty()) return;
+  lines.emplace_back(
+      "websocket login cookies count only for pages with the host and port of the WebSocket URL; "
+      "list other pages in websocket.allowed_origins, such as [\"https://app.example.com\"]");
+}
+
 }  // namespace
 
 std::vector<std::string> Adjustments(const Options& options) {
@@ -105,6 +114,7 @@ std::vector<std::string> Adjustments(const Options& options) {
       options.ocsp_cache.preserve_revoked && !(options.ocsp_cache.enabled && UsesOcspPeer(options)),
       "ocsp_cache.preserve_revoked", "without ocsp_peer and a cache");
   WarnOfCallout(options, lines);
+  WarnOfCookies(options.websocket, lines);
   if ((cluster.tls.maps_to_user && cluster.user.empty()) ||
       (options.gateway.tls.maps_to_user && options.gateway.user.empty())) {
     lines.emplace_back("verify_and_map admits no server without authorization.user in its block");

@@ -42,6 +42,7 @@ std::optional<Layer::End> WebsocketLayer::OnRequest(const http::Request& request
   }
   auto& accepted = std::get<WebsocketAccepted>(verdict);
   wire(accepted.answer);
+  if (!accepted.why_no_cookies.empty()) host_->OnCookiesIgnored(accepted.why_no_cookies);
   if (accepted.terms.is_link && !host_->OnLeafNode()) return End{};
   if (accepted.is_mqtt) host_->OnMqtt();
   open_ = std::make_unique<WebsocketFrames>(accepted.terms, payload_bytes_max_);

@@ -25,6 +25,8 @@ class WebsocketHost {
   virtual void OnOpen(proto::WebsocketClient client) = 0;
   /// A request was refused, for this reason.
   virtual void OnRefused(std::string_view why) = 0;
+  /// The login cookies of an accepted request do not count, for this reason. Before OnOpen().
+  virtual void OnCookiesIgnored(std::string_view why) = 0;
   /// It wants to be a leaf node. Before OnOpen(). False: that is not possible here.
   virtual bool OnLeafNode() = 0;
   /// It speaks MQTT, which the rules allow. Before OnOpen().

@@ -93,20 +93,30 @@ std::optional<base::Url> ParseRequestUri(std::string_view text) {
   return is_absolute || text.starts_with('/') ? url : std::nullopt;
 }
 
+// Empty: the client is no browser, since those always send it.
+std::string_view OriginText(const Request& request) {
+  const std::string_view text = Header(request, "origin");
+  return text.empty() ? Header(request, "sec-websocket-origin") : text;
+}
+
+bool IsOriginOfHost(const Origin& origin, const std::string& scheme, const Request& request) {
+  const auto here = base::ParseUrl(scheme + "://" + std::string(Header(request, "host")));
+  return here && origin == OriginOf(scheme, *here);
+}
+
+bool LimitsOrigins(const WebsocketRules& rules) {
+  return rules.same_origin || !rules.allowed_origins.empty();
+}
+
 // Empty: the page may connect.
 std::string ObjectionTo(const Request& request, const WebsocketRules& rules) {
-  if (!rules.same_origin && rules.allowed_origins.empty()) return {};
-  std::string_view text = Header(request, "origin");
-  if (text.empty()) text = Header(request, "sec-websocket-origin");
-  if (text.empty()) return {};
+  const std::string_view text = OriginText(request);
+  if (!LimitsOrigins(rules) || text.empty()) return {};
   const std::optional<base::Url> url = ParseRequestUri(text);
   if (!url) return InvalidUri(text);
   const Origin origin = OriginOf(url->scheme, *url);
-  const std::string scheme = rules.tls ? "https" : "http";
-  if (rules.same_origin) {
-    const auto here = base::ParseUrl(scheme + "://" + std::string(Header(request, "host")));
-    if (!here || origin != OriginOf(scheme, *here)) return "not same origin";
-  }
+  if (rules.same_origin && !IsOriginOfHost(origin, rules.tls ? "https" : "http", request))
+    return "not same origin";
   const auto is_origin = [&](const std::string& allowed) {
     const auto other = base::ParseUrl(allowed);
     return other && origin == OriginOf(other->scheme, *other);
@@ -114,6 +124,25 @@ std::string ObjectionTo(const Request& request, const WebsocketRules& rules) {
   const std::vector<std::string>& allowed = rules.allowed_origins;
   if (allowed.empty() || std::any_of(allowed.begin(), allowed.end(), is_origin)) return {};
   return "not in the allowed list";
+}
+
+// A browser sends the user's cookies whichever page opens the connection. Empty: they count.
+// REQUIRES: the page may connect.
+std::string ObjectionToCookies(const Request& request, const WebsocketRules& rules) {
+  constexpr size_t kShownBytesMax = 256;
+  const std::string_view text = OriginText(request);
+  if (LimitsOrigins(rules) || text.empty()) return {};
+  const std::string shown = base::GoQuote(text.substr(0, kShownBytesMax));
+  if (!CheckOrigin(text).empty())
+    return "the origin " + shown + " names no site; such a page must log in with its CONNECT";
+  const base::Url url = *ParseRequestUri(text);
+  const Origin origin = OriginOf(url.scheme, url);
+  // A proxy may have ended TLS. A page cannot set that header, and it only narrows the choice.
+  const bool is_secure = rules.tls || HasWord(request, "x-forwarded-proto", "https") ||
+                         HasWord(request, "x-forwarded-proto", "wss");
+  if (IsOriginOfHost(origin, is_secure ? "https" : origin.scheme, request)) return {};
+  return "the origin " + shown +
+         " is not the server's own; if that site is yours, add it to websocket.allowed_origins";
 }
 
 std::string Cookie(const Request& request, std::string_view name) {
@@ -144,6 +173,17 @@ std::string ForwardedFor(const Request& request) {
                           ::inet_pton(AF_INET6, ip.c_str(), &bytes) == 1;
   if (!is_address) return {};
   return ip.find(':') == ip.npos ? ip : "[" + ip + "]";
+}
+
+void TakeCookies(const Request& request, const WebsocketRules& rules, WebsocketAccepted& accepted) {
+  proto::WebsocketClient login = {.user = Cookie(request, rules.user_cookie),
+                                  .password = Cookie(request, rules.password_cookie),
+                                  .token = Cookie(request, rules.token_cookie),
+                                  .jwt = Cookie(request, rules.jwt_cookie)};
+  if (login.user.empty() && login.password.empty() && login.token.empty() && login.jwt.empty())
+    return;
+  accepted.why_no_cookies = ObjectionToCookies(request, rules);
+  if (accepted.why_no_cookies.empty()) accepted.client = std::move(login);
 }
 
 // Browsers want small frames, and Safari fails on compressed messages in fragments.
@@ -208,11 +248,8 @@ std::variant<WebsocketAccepted, WebsocketRefused> JudgeWebsocketRequest(
   WebsocketAccepted accepted;
   accepted.is_mqtt = is_mqtt;
   accepted.terms.is_link = request.path.ends_with("/leafnode");
-  accepted.client = {.forwarded_for = ForwardedFor(request),
-                     .user = Cookie(request, rules.user_cookie),
-                     .password = Cookie(request, rules.password_cookie),
-                     .token = Cookie(request, rules.token_cookie),
-                     .jwt = Cookie(request, rules.jwt_cookie)};
+  TakeCookies(request, rules, accepted);
+  accepted.client.forwarded_for = ForwardedFor(request);
   WebsocketTerms& terms = accepted.terms;
   terms.compressed =
       rules.compression && HasWord(request, "sec-websocket-extensions", "permessage-deflate");

@@ -20,7 +20,7 @@ struct WebsocketRules {
   bool same_origin = false;
   std::vector<std::string> allowed_origins;    // checked by CheckOrigin; empty: all
   std::map<std::string, std::string> headers;  // of the answer
-  // Names of cookies. Empty: none.
+  // Names of cookies. Empty: none. They count only for the server's own origin and listed ones.
   std::string user_cookie;
   std::string password_cookie;
   std::string token_cookie;
@@ -51,6 +51,7 @@ struct WebsocketAccepted {
   WebsocketTerms terms;
   proto::WebsocketClient client;
   bool is_mqtt = false;
+  std::string why_no_cookies;  // for the log; empty: no login cookie was ignored
 };
 struct WebsocketRefused {
   int status = 400;

@@ -165,6 +165,11 @@ class ClientConnection::Opening final : public transport::TlsHost,
   void OnRefused(std::string_view why) override {
     LogError(PeerText() + " - websocket handshake error: " + std::string(why));
   }
+  void OnCookiesIgnored(std::string_view why) override {
+    session().context().log.Write(
+        base::LogLevel::kWarning,
+        PeerText() + " - websocket login cookies ignored: " + std::string(why));
+  }
   bool OnLeafNode() override {
     if (!session::IsServed(ListenerId::kLeafWebsocket, session().context().settings->options)) {
       LogError("Not configured to accept leaf node connections");

@@ -39,9 +39,11 @@ def tls_context(certificate):
     return context
 
 
-def admits(port, address, tls, key=None, connect=True, **fields):
-    """`tls` is a context or None. `key` signs the nonce. Only a closed connection counts as a refusal."""
+def admits(port, address, tls, key=None, connect=True, http=(), **fields):
+    """`tls` is a context or None. `key` signs the nonce. `http` has more headers for a WebSocket request.
+    Only a closed connection counts as a refusal."""
     path = PORTS[port][1]
+    headers = "".join(f"{name}: {value}\r\n" for name, value in {"Host": "a", **dict(http)}.items())
 
     def send(data):
         size = bytes([0x80 + len(data)]) if len(data) < 126 else b"\xfe" + len(data).to_bytes(2, "big")
@@ -51,7 +53,7 @@ def admits(port, address, tls, key=None, connect=True, **fields):
         if tls:
             peer.sock = tls.wrap_socket(peer.sock)
         if path:
-            peer.send(f"GET {path} HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+            peer.send(f"GET {path} HTTP/1.1\r\n{headers}Upgrade: websocket\r\nConnection: Upgrade\r\n"
                       "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: mqtt\r\n"
                       "Sec-WebSocket-Version: 13\r\n\r\n".encode())
             assert b" 101 " in peer.until(b"\r\n\r\n")

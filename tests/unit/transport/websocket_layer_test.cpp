@@ -22,6 +22,7 @@ class WebsocketLayerTest : public testing::Test, public WebsocketHost {
   void OnOpen(proto::WebsocketClient client) override { client_ = std::move(client); }
   void OnRefused(std::string_view why) override { refusals_.emplace_back(why); }
   bool OnLeafNode() override { return false; }
+  void OnCookiesIgnored(std::string_view) override {}
   void OnMqtt() override { is_mqtt_ = true; }
 
   std::optional<Layer::End> Decode(std::string_view bytes) {
