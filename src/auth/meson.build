@@ -13,6 +13,7 @@ auth_login_sources = files(
   'nkey.cpp',
   'password_queue.cpp',
   'permission_template.cpp',
+  'template_shapes.cpp',
   'user_claims.cpp',
   'user_fields.cpp',
   'xkey.cpp')

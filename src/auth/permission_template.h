@@ -21,6 +21,10 @@ inline constexpr size_t kExpandedBytesMax = size_t{1} << 20;
 ///
 /// A value with a wildcard is an error. One that is missing or cannot be part of a subject drops an
 /// allow entry, and is an error in a deny entry. An allow list that becomes empty allows nothing.
+///
+/// A value with dots in an allow entry is an error if the subjects could be those of a user with
+/// another value, by any allow entry of the template: `ann.lee` in `u.{{name()}}.>` is within
+/// `ann`. Values without dots always pass, so of two such users the one with more dots is refused.
 absl::Status ExpandTemplate(const UserClaims& user, const AccountClaims& account,
                             PermissionRules& rules);
 

@@ -217,9 +217,9 @@ def test_service_on_another_member(server, server_command, other, request):
             assert [client.answer() for client in clients] == [b"PONG"] * 20
 
 
-def test_operator_mode(server):
+def test_operator_mode(server, pytestconfig):
     realm, curve, worker, scoped = Realm(), Curve(), Key("user"), Key("account")
-    app = realm.account({"signing_keys": [scope(scoped, {"pub": {"allow": ["u.{{name()}}"]}})]})
+    app = realm.account({"signing_keys": [scope(scoped, {"pub": {"allow": ["u.{{name()}}", "u.{{name()}}.>"]}})]})
     closed = realm.account()
     authorization = {"auth_users": [worker.public], "allowed_accounts": [app.public], "xkey": curve.public}
     gate = realm.account({"authorization": authorization, "signing_keys": [scope(STRANGER, {})]})
@@ -244,6 +244,9 @@ def test_operator_mode(server):
     client = through_service(
         lambda r: scoped.issue("user", r.nats["user_nkey"], {"issuer_account": app.public}, name="ann")).admitted()
     assert [client.may_publish("u.ann"), client.may_publish("u.bob")] == [True, False]
+    dotted = through_service(
+        lambda r: scoped.issue("user", r.nats["user_nkey"], {"issuer_account": app.public}, name="ann.lee"))
+    assert pytestconfig.option.is_reference or dotted.is_refused()
     # An invalid sentinel never reaches the service, and other accounts do without it.
     assert log_in(operated, gate, exp=1700000000).is_refused()
     log_in_scoped(operated, scoped, app).admitted()

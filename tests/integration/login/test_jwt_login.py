@@ -141,6 +141,19 @@ def test_wildcard_in_a_templated_value(one, name, tags, request):
     wait_for(lambda: "contains a wildcard" in one.log()[before:], one.log)
 
 
+def test_a_dot_in_a_templated_value(server, request):
+    if request.config.option.is_reference:
+        pytest.skip("nats-server pastes the dot")
+    realm, nested = Realm(), Key("account")
+    account = realm.account(
+        {"signing_keys": [scope(SCOPED, TEMPLATE), scope(nested, {"sub": {"allow": ["u.{{name()}}.>"]}})]}, name="shop")
+    one = server(config=realm.config())
+    assert log_in_scoped(one, SCOPED, account, name="ann@example.com").admitted().may_publish("u.ann@example.com")
+    assert log_in_scoped(one, nested, account, name="ann").admitted().may_subscribe("u.ann.>")
+    assert log_in_scoped(one, nested, account, name="ann.lee").is_refused()
+    wait_for(lambda: "use a value without dots" in one.log(), one.log)
+
+
 def test_strict_signing_keys(server):
     realm = Realm({"strict_signing_key_usage": True})
     account = realm.account({"signing_keys": [SIGNER.public]})

@@ -41,6 +41,51 @@ TEST(PermissionTemplateTest, AnUnfitValueNeverWidensPermissions) {
   EXPECT_EQ(Expanded({.name = "a.*"}, {.allow = {"{{name()}}"}}), "error");
 }
 
+TEST(PermissionTemplateTest, DotsAreRefusedWhereTheyReachAnotherUser) {
+  const UserClaims user = {.key = "U", .name = "ann.lee", .tags = {"team:x", "site:a", "site:b.c"}};
+  const std::vector<std::vector<std::string>> templates = {{"u.{{name()}}.>"},
+                                                           {"u.{{ name() }}.*.>"},
+                                                           {"_INBOX_{{name()}}.>"},
+                                                           {"u.{{tag(site)}}.>"},
+                                                           {"u.{{name()}}", "u.{{name()}}.*"},
+                                                           {"u.{{name()}}", "u.{{name()}}.lee"},
+                                                           {"u.{{name()}}", "u.{{subject()}}.>"},
+                                                           {"u.{{name()}}.{{tag(team)}}"},
+                                                           {"{{name()}}.a.b", "ann.lee.{{name()}}"},
+                                                           {"jobs {{name()}}.>"}};
+  for (const auto& allow : templates)
+    EXPECT_EQ(Expanded(user, {.allow = allow}), "error") << allow[0];
+
+  PermissionRules rules = {.publish = {.allow = {"u.{{name()}}"}},
+                           .subscribe = {.allow = {"u.{{name()}}.*"}}};
+  EXPECT_FALSE(ExpandTemplate(user, {}, rules).ok());
+  for (const char* entry : {"{{account-name()}}.>", "{{account-tag(zone)}}.>"}) {
+    rules = {.publish = {.allow = {entry}}};
+    EXPECT_FALSE(ExpandTemplate({}, {.name = "a.b", .tags = {"zone:a.b"}}, rules).ok()) << entry;
+  }
+}
+
+TEST(PermissionTemplateTest, HarmlessDotsStay) {
+  const UserClaims user = {.key = "U", .name = "ann@example.com", .tags = {"team:x"}};
+  const std::vector<std::vector<std::string>> templates = {
+      {"u.{{name()}}", "_INBOX.>", "u.>"},
+      {"u.{{name()}}.*"},
+      {"u.{{name()}}.in", "u.{{name()}}.out"},
+      {"u.{{name()}}", "_INBOX_{{subject()}}.>", "{{tag(team)}}.>", "{{account-name()}}.>"},
+      {"t.{{tag(team)}}.{{name()}}"},
+      {"u.{{name()}}.{{account-name()}}"},
+      {"u.{{ name() }} {{ tag(team) }}", "jobs.> {{name()}}"}};
+  for (const auto& allow : templates)
+    EXPECT_NE(Expanded(user, {.allow = allow}), "error") << allow[0];
+  EXPECT_EQ(Expanded(user, {.deny = {"u.{{name()}}.>"}}), "!u.ann@example.com.>;");
+}
+
+TEST(PermissionTemplateTest, TheCheckOfDotsIsBounded) {
+  const SubjectRules rules = {.allow = std::vector<std::string>(2000, "u.{{name()}}")};
+  EXPECT_NE(Expanded({.name = "ann"}, rules), "error");
+  EXPECT_EQ(Expanded({.name = "ann.lee"}, rules), "error");
+}
+
 TEST(PermissionTemplateTest, AValueIsNotExpandedAgain) {
   EXPECT_EQ(
       Expanded({.key = "U", .name = "{{subject()}}"}, {.allow = {"{{name()}}.{{subject()}}"}}),
