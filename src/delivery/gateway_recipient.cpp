@@ -44,8 +44,7 @@ void GatewayRecipient::Deliver(const Message& message, std::string_view queues, 
 // could not tell that it has crossed one; see session::SystemRequests.
 bool GatewayRecipient::IsOfForeignUser(const Message& message) const {
   if (!message.subject.starts_with("$SYS.REQ.ACCOUNT.") ||
-      core_.accounts[message.account].name != core_.options->system_account ||
-      !core_.options->access.operators.empty())
+      core_.accounts[message.account].name != core_.options->system_account)
     return false;
   for (uint32_t i = 0; i < message.count; ++i) {
     if (MayHaveRequestInfo(message.payload_line(i).substr(0, message.header_bytes))) return true;

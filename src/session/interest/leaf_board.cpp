@@ -5,6 +5,7 @@
 
 #include "base/go_text.h"
 #include "leaf/domains.h"
+#include "leaf/reports.h"
 #include "session/interest/leaf_traffic.h"
 #include "session/interest/local_interest.h"
 #include "subject/ack_mark.h"
@@ -136,10 +137,7 @@ void LeafBoard::UpdateFixed(AccountId account, Table& table) {
   std::vector<std::string> fixed = leaf::DomainInterest(*context_.options);
   fixed.push_back(LoopSubjectFront(context_, account) + LoopSubjectBack(context_, account));
   if (context_.gateway != nullptr) fixed.emplace_back("_GR_.>");
-  for (const char* const request : {"$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ",
-                                    "$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.USER.INFO"}) {
-    fixed.emplace_back(request);
-  }
+  fixed.insert(fixed.end(), leaf::kReportSubjects.begin(), leaf::kReportSubjects.end());
   if (const accounts::Routing* const routing = context_.versions.RoutingOf(account)) {
     for (const accounts::LinkPointer& service : routing->services)
       fixed.push_back(service->local());

@@ -166,7 +166,7 @@ void LeafPublisher::PublishInspected(Message message) {
   if (alias && queues_ && queues_->empty() &&
       (context_.gateway != nullptr || message.subject == alias->subject))
     queues_.reset();
-  AnswerLinkRequest(message, client_);
+  if (!TakeLinkRequest(message, client_)) return;
   std::optional<OwnedMessage> bound;
   const std::string_view block = message.payload.substr(0, message.header_bytes);
   const std::string& account = context_.accounts[role_.account].name;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "delivery/delivery.h"
+#include "leaf/reports.h"
 #include "session/client/client_session.h"
 #include "session/leaf/leaf_link.h"
 #include "session/owned_message.h"
@@ -12,11 +13,26 @@
 
 namespace martlet::session {
 
-void AnswerLinkRequest(const Message& request, ClientSession& link) {
-  if (!request.subject.starts_with("$SYS.REQ.")) return;
-  if (proto::IsProbe(request.payload.substr(0, request.header_bytes))) return;
-  if (request.subject == kUserInfoSubject) return AnswerUserInfo(request, link);
-  AskAboutAccount(request.account, request, link);
+bool TakeLinkRequest(const Message& request, ClientSession& link) {
+  if (!request.subject.starts_with("$SYS.REQ.")) return true;
+  const ShardContext& context = link.context();
+  if (leaf::IsUnnamedReport(request.subject, link.leaf()->traffic()->role().takes) &&
+      context.accounts[request.account].name != context.options->system_account) {
+    // It is no violation: the peer passes on every `nats account report` of its users.
+    if (link.Logs(base::LogLevel::kDebug)) {
+      link.Log(base::LogLevel::kDebug,
+               "Ignoring a request on " + std::string(request.subject) +
+                   ": no allow entry in the permissions of the link's user names it");
+    }
+    return false;
+  }
+  if (proto::IsProbe(request.payload.substr(0, request.header_bytes))) return true;
+  if (request.subject == kUserInfoSubject) {
+    AnswerUserInfo(request, link);
+  } else {
+    AskAboutAccount(request.account, request, link);
+  }
+  return true;
 }
 
 void PassRequestToLinks(const Message& request, ClientSession& client) {

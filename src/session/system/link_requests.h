@@ -10,9 +10,10 @@ namespace martlet::session {
 
 class ClientSession;
 
-/// Answers such a request of a link's peer, about the link's own user and account. Other messages
-/// are ignored. The caller publishes it all the same, for the servers beyond.
-void AnswerLinkRequest(const Message& request, ClientSession& link);
+/// Answers such a request of a link's peer, about the link's own user and account. Returns whether
+/// the caller may publish the message, for the servers beyond. False: it is such a request, and
+/// neither do the link's permissions name it nor is the link one of the system account.
+bool TakeLinkRequest(const Message& request, ClientSession& link);
 
 /// Sends a client's request, which this server answers itself, to the links that want it.
 void PassRequestToLinks(const Message& request, ClientSession& client);

@@ -139,13 +139,6 @@ void SystemRequests::Open() {
   if (context_.settings->options.jetstream.enabled) jetstream_refusal_.Open(account);
 }
 
-// Only an import adds this header, so a user outside the system account is asking. Beyond a link
-// the name of its account may be that of a stranger here, unless names are public keys.
-bool SystemRequests::IsOfForeignUser(std::string_view headers) const {
-  return context_.settings->options.access.operators.empty() &&
-         delivery::MayHaveRequestInfo(headers);
-}
-
 void SystemRequests::OnMessage(const Subscription&, const Message& message,
                                const delivery::Source& source) {
   for (uint32_t i = 0; i < message.count; ++i) {
@@ -163,7 +156,9 @@ void SystemRequests::OnMessage(const Subscription&, const Message& message,
     }
     auto request = std::make_unique<SystemRequest>();
     request->subject = message.subject;
-    if (request->is_of_account() && IsOfForeignUser(headers) &&
+    // Only an import adds this header, so a user outside the system account is asking. A link of
+    // the system account is for operators, and does not show this side to the users beyond it.
+    if (request->is_of_account() && delivery::MayHaveRequestInfo(headers) &&
         IsAskedBeyondLink(context_, message.Part(i, 1), source))
       continue;
     size_t& under_way = bytes_[request->is_of_account()];

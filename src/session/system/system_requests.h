@@ -90,7 +90,6 @@ class SystemRequests final : public Service {
     bool has_local = false;  // else it is late for one that is answered
   };
 
-  bool IsOfForeignUser(std::string_view headers) const;
   void Return(const Returned& answer, std::string_view headers = {});
   void Encode(Returned answer);
   size_t ExpectedAnswers();

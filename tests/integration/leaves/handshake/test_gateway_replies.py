@@ -18,13 +18,13 @@ SHARING = accounts(A='jetstream: enabled, imports: [{service: {account: B, subje
 def linked(nodes, request):
     hub = Hub()
 
-    def link(account="A", more=""):
+    def link(account="A", more="", **permissions):
         leaf = nodes.hub("leaf", remotes=[f'{{url: "nats://127.0.0.1:{hub.port}", account: {account}, {more}}}'],
                          top=SHARING + 'jetstream {store_dir: "{dir}/js", domain: edge}',
                          flags=[] if request.config.option.is_reference else ["--shards", "3"])
         call = hub.accept()
         call.greet()
-        call.admit().send(b"LS+ _GR_.>\r\nLS+ end\r\n")
+        call.admit(**permissions).send(b"LS+ _GR_.>\r\nLS+ end\r\n")
         assert call.is_alive()
         return leaf, call
 
@@ -66,7 +66,7 @@ def test_a_client_answers(linked, account, user, subject, reply):
 
 @pytest.mark.parametrize("subject", ["$JS.edge.API.INFO", "$SYS.REQ.USER.INFO"])
 def test_the_server_answers(linked, subject):
-    await_response(linked()[1], subject)
+    await_response(linked(**{"import": {"allow": [">", subject]}})[1], subject)
 
 
 def test_a_client_behind_a_further_link_answers(linked, nodes):

@@ -9,6 +9,10 @@ from account_user import User, request_info
 from harness import wait_for
 from leaf_nodes import remote
 
+REPORTS = ("$SYS.REQ.ACCOUNT.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ", "$SYS.REQ.SERVER.PING.CONNZ",
+           "$SYS.REQ.USER.INFO")
+NAMED = json.dumps([">", *REPORTS])
+
 
 @pytest.fixture(params=["martlets", "nats-server as hub", "nats-server as leaf"])
 def commands(request):
@@ -60,7 +64,7 @@ def test_a_service_sees_the_link_as_its_client(nodes):
 
 
 def test_both_ends_answer_a_user_about_the_linked_account(nodes, commands):
-    hub = nodes.hub(top=tenants("A", "B"), command=commands[0])
+    hub = nodes.hub(top=tenants("A", "B", rules=f"publish: {NAMED}, subscribe: {NAMED}"), command=commands[0])
     leaf = nodes.leaf(hub, user="link", more="account: B", top=tenants("B", "A"), command=commands[1])
     strangers = [User(hub, "b", name="stranger"), User(leaf, "a", name="stranger")]
     for node in (hub, leaf):
@@ -81,6 +85,65 @@ def test_both_ends_answer_a_user_about_the_linked_account(nodes, commands):
         assert {name: [row["acc"] for row in one["data"]["account_statz"]] for name, one in found.items()} == {
             "hub": ["A"], "leaf": ["B"]}
     assert [one.received() for one in strangers] == [[], []]
+
+
+def who_answers(user, node, echo, subject):
+    """The servers that answer `user` about `subject`. `echo` is a user at `node`, which is beyond the link."""
+    reply, last = inbox(user), inbox(user)
+    user.publish(subject, b"", reply)
+    user.publish("echo", b"", last)
+    assert echo.next().reply == last
+    # Its server has taken the request, and answers in order.
+    with User(node, "sys") as admin:
+        answers(admin, "$SYS.REQ.ACCOUNT.A.CONNZ")
+    echo.publish(last)
+    names = set()
+    while (message := user.next()).subject != last:
+        names.add(json.loads(message.body)["server"]["name"])
+    return names
+
+
+@pytest.mark.parametrize(("rules", "up", "down"), [
+    ("", (), ()),
+    ('publish: [">"], subscribe: ["*.REQ.>", "echo", "_INBOX.>"]', (), ()),
+    (f'publish: [">", "{REPORTS[0]}"]', REPORTS[:1], ()),
+    ('subscribe: {allow: [">", "$SYS.>"], deny: "$SYS.REQ.USER.INFO"}', (), REPORTS[:3]),
+])
+def test_a_server_answers_over_a_link_only_what_its_permissions_name(nodes, commands, rules, up, down):
+    hub = nodes.hub(top=tenants("A", rules=rules), command=commands[0])
+    leaf = nodes.leaf(hub, user="link", more="account: A", top=tenants("A"), command=commands[1])
+    for near, far, named, command in ((leaf, hub, up, commands[0]), (hub, leaf, down, commands[1])):
+        if command is not None:
+            continue
+        user, echo = User(near, "a"), User(far, "a").subscribe("echo")
+        wait_for_subject(near, "echo")
+        for subject in REPORTS:
+            if subject in named:
+                assert far.name in answers(User(near, "a"), subject, 2)
+            else:
+                assert far.name not in who_answers(user, far, echo, subject)
+        echo.close()
+    assert "Leafnode connection closed" not in hub.log()
+
+
+def test_such_a_request_reaches_neither_other_members_nor_other_links(nodes):
+    hubs = nodes.cluster("H", [None] * 2, accepts=True, top=tenants("A", rules=f"subscribe: {NAMED}"))
+    with PlayedLeaf(hubs[0], "other", user="link", interest=[*REPORTS, "end"]) as other, \
+            PlayedLeaf(hubs[0], "edge", interest=["reply"]) as link:
+        admin = User(hubs[0], "sys").subscribe("$SYS.REQ.ACCOUNT.A.>")
+        link.send("".join(f"LMSG {subject} reply 0\r\n\r\n" for subject in REPORTS).encode() + b"LMSG end 0\r\n\r\n")
+        assert b"MSG $SYS" not in other.until(b"LMSG end") + link.received()
+        # Members and other clusters hear of a request only in the system account.
+        assert [one.subject for one in admin.received() if not one.subject.endswith(".CONNS")] == []
+
+
+def test_operators_list_clients_over_a_link_of_the_system_account(nodes, commands):
+    hub = nodes.hub(top=tenants("A"), command=commands[0])
+    leaf = nodes.leaf(hub, user="sys", more="account: SYS", top=tenants("A"), command=commands[1])
+    for node in (hub, leaf):
+        wait_for_subject(node, "$SYS.REQ.SERVER.PING")
+        for subject in ("$SYS.REQ.SERVER.PING.CONNZ", "$SYS.REQ.ACCOUNT.PING.STATZ"):
+            assert answers(User(node, "sys"), subject, 2).keys() == {"hub", "leaf"}
 
 
 def test_a_shared_system_account_shows_no_account_of_the_same_name(nodes, commands, own):
