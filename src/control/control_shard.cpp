@@ -116,7 +116,7 @@ void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
 bool ControlShard::Run() {
   const bool takes_over = upgrader_ != nullptr && upgrader_->has_imported();
   accounts_.Flush();
-  resolver_->Open();
+  resolver_->Open(takes_over);
   if (awaits_mesh_ && !takes_over) {
     AwaitMesh();
   } else {

@@ -5,6 +5,7 @@ resolver_sources = files(
   'deletion.cpp',
   'findings.cpp',
   'preload.cpp',
+  'retried_files.cpp',
   'sharing.cpp',
   'store.cpp',
   'trust.cpp')

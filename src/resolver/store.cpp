@@ -58,7 +58,7 @@ int64_t LimitOf(const ResolverOptions& options) {
 }  // namespace
 
 Store::Store(std::unique_ptr<Files> files, const Options& options)
-    : files_(std::move(files)),
+    : files_(std::make_unique<RetriedFiles>(std::move(files))),
       system_account_(options.system_account),
       is_cache_(options.resolver.kind == ResolverOptions::Kind::kCache),
       allows_delete_(is_cache_ || options.resolver.allow_delete),
@@ -246,8 +246,12 @@ absl::Status Store::Write(AccountJwt jwt, bool is_durable, int64_t now, News& ne
   const std::string& token = jwt.claims().jwt;
   const bool is_known = Find(jwt.account()).has_jwt;
   absl::Status status = is_known ? absl::OkStatus() : MakeRoom(now);
-  if (status.ok()) status = files_->Write(jwt.account() + kJwtSuffix, token, is_durable);
+  const std::string name = jwt.account() + kJwtSuffix;
   if (status.ok()) {
+    status = is_known ? files_->Write(name, token, is_durable)
+                      : files_->WriteOnce(name, token, is_durable);
+  }
+  if (status.ok() || files_->Owes(name, token)) {
     needs_sync_ = true;
     Track(jwt.account(), token, now);
   }
@@ -272,19 +276,26 @@ absl::Status Store::MakeRoom(int64_t now) {
 }
 
 absl::Status Store::RemoveJwt(const std::string& account) {
-  if (absl::Status status = files_->Remove(account + kJwtSuffix); !status.ok()) return status;
+  absl::Status status = files_->Remove(account + kJwtSuffix);
   needs_sync_ = true;
   const auto found = entries_.find(account);
-  if (found == entries_.end()) return absl::OkStatus();
+  if (found == entries_.end()) return status;
   jwts_ -= std::exchange(found->second.has_jwt, false) ? 1 : 0;
   if (found->second.deleted_at == kNever && found->second.turn.count == 0) entries_.erase(found);
-  return absl::OkStatus();
+  return status;
 }
 
 absl::Status Store::Sync() {
   if (!needs_sync_) return absl::OkStatus();
   absl::Status status = files_->Sync();
   needs_sync_ = !status.ok();
+  return status;
+}
+
+absl::Status Store::Retry() {
+  needs_sync_ |= files_->owes_any();
+  absl::Status status = files_->Retry();
+  status.Update(Sync());
   return status;
 }
 
@@ -312,13 +323,12 @@ absl::Status Store::DeleteOne(const std::string& account, int64_t issued_at, std
   }
   news.removals.push_back({account, issued_at});
   if (is_cache_) return RemoveJwt(account);
-  // Without a proof on the disk, at least this process lets no sync bring the account back.
   Entry& entry = entries_[account];
   entry.deleted_at = std::max(entry.deleted_at, issued_at);
   absl::Status status;
   if (issued_at >= before.deleted_at) {
     status = files_->Write(account + kProofSuffix, proof, /*is_durable=*/true);
-    entry.has_proof = status.ok();
+    entry.has_proof = status.ok() || files_->Owes(account + kProofSuffix, proof);
     needs_sync_ = true;
   }
   status.Update(RemoveJwt(account));
@@ -438,17 +448,21 @@ absl::Status Store::Expire(int64_t now) {
 }
 
 void Store::Export(handover::Writer& out) const {
-  const handover::Writer::Group all(out);
-  for (const auto& [account, entry] : entries_) {
-    const handover::Writer::Group one(out);
-    out.Text(account);
-    out.Text({reinterpret_cast<const char*>(entry.digest.data()), entry.digest.size()});
-    for (const int64_t time : {entry.issued_at, entry.expires, entry.deleted_at}) out.Signed(time);
-    out.Number(static_cast<uint64_t>(std::max<int64_t>(entry.used_at, 0)));
-    out.Flag(entry.has_jwt);
-    out.Flag(entry.has_proof);
-    if (entry.turn.count > 0) out.Text(entry.turn.Text());
+  {
+    const handover::Writer::Group all(out);
+    for (const auto& [account, entry] : entries_) {
+      const handover::Writer::Group one(out);
+      out.Text(account);
+      out.Text({reinterpret_cast<const char*>(entry.digest.data()), entry.digest.size()});
+      for (const int64_t time : {entry.issued_at, entry.expires, entry.deleted_at})
+        out.Signed(time);
+      out.Number(static_cast<uint64_t>(std::max<int64_t>(entry.used_at, 0)));
+      out.Flag(entry.has_jwt);
+      out.Flag(entry.has_proof);
+      if (entry.turn.count > 0) out.Text(entry.turn.Text());
+    }
   }
+  files_->Export(out);
 }
 
 void Store::Import(handover::Reader& in) {
@@ -471,6 +485,7 @@ void Store::Import(handover::Reader& in) {
     if (one.more()) entry.turn = Turn::Parse(one.Text()).value_or(Turn());
     if (entries_.try_emplace(std::string(account), entry).second && entry.has_jwt) ++jwts_;
   }
+  if (in.more()) files_->Import(in);
 }
 
 std::vector<News::Removal> Store::Deletions() const {

@@ -20,7 +20,7 @@
 #include "handover/fields.h"
 #include "resolver/account_jwt.h"
 #include "resolver/deletion.h"
-#include "resolver/files.h"
+#include "resolver/retried_files.h"
 
 namespace martlet::resolver {
 
@@ -57,7 +57,8 @@ struct Turn {
 /// JWTs cannot tell which of the two came last, so `{account}.jwt.turn` counts such turns.
 ///
 /// A change that is valid but cannot be written is reported as an error and is still in the news,
-/// unless it is a new account: a revocation must not wait for a disk.
+/// unless it is a new account: a revocation must not wait for a disk. The store behaves as if it
+/// were written, and is_behind() until Retry() has succeeded.
 ///
 /// Thread: one at a time, which may block.
 /// Source: reference server/dirstore.go.
@@ -90,6 +91,9 @@ class Store {
   /// Takes lines of a pack. Call Sync() afterwards.
   void Merge(std::string_view pack, int64_t now, News& news);
   absl::Status Sync();
+  /// Whether the disk lacks a change.
+  bool is_behind() const { return files_->owes_any() || needs_sync_; }
+  absl::Status Retry();
 
   /// Equal on servers that have the same JWTs. Like the list, it leaves out expired ones.
   std::string Hash(int64_t now) const;
@@ -103,7 +107,7 @@ class Store {
   /// Of a cache: removes the files that have not been used for their time to live.
   absl::Status Expire(int64_t now);
 
-  /// What it knows of the directory, and the deletions that have left no proof there.
+  /// What it knows of the directory, and the changes that the disk lacks.
   void Export(handover::Writer& out) const;
   /// In place of the first Scan(). It touches no file.
   void Import(handover::Reader& in);
@@ -121,7 +125,7 @@ class Store {
     int64_t deleted_at = kNever;
     Turn turn = {};
     bool has_jwt = false;
-    bool has_proof = false;  // on the disk
+    bool has_proof = false;  // in the directory
 
     bool IsLiveAt(int64_t now) const { return has_jwt && (expires <= 0 || now <= expires); }
   };
@@ -144,7 +148,7 @@ class Store {
   absl::Status MergeLine(std::string_view line, int64_t now, News& news);
   absl::Status CheckProof(const std::string& account, std::string_view proof, int64_t now);
 
-  const std::unique_ptr<Files> files_;
+  const std::unique_ptr<RetriedFiles> files_;
   const std::string system_account_;
   const bool is_cache_;
   const bool allows_delete_;

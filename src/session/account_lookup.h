@@ -15,6 +15,9 @@ struct AccountLookup {
   uint64_t client = 0;  // 0: JetStream asks
   uint64_t check = 0;   // returned as it is
   std::string error;    // in the answer: why there is no such account; empty: the shard has it now
+  /// Of a login: the answer waits for the resolver's first sync. If it is still set in the answer,
+  /// there was no room to wait.
+  bool awaits_sync = false;
 };
 
 /// To the control shard, and back exactly once. The receiver owns the lookup.

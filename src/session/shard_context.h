@@ -56,6 +56,7 @@ struct ShardContext : delivery::ShardCore {
   std::string mapped_subject;        // of the message that a client publishes
   uint64_t next_event_sequence = 1;  // of the server's own messages
   uint64_t next_stall_warning_ms = 0;
+  bool knows_of_sync = false;  // a login has been told that the resolver's first sync is over
 
   Delivery* delivery = nullptr;       // set by the shard before the first session
   LocalInterest* interest = nullptr;  // the same

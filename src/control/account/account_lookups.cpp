@@ -44,6 +44,7 @@ void AccountLookups::Open() {
 void AccountLookups::Close() {
   is_closed_ = true;
   pending_.clear();
+  held_.clear();
   due_timer_.Disarm();
   retry_timer_.Disarm();
 }
@@ -59,6 +60,11 @@ void AccountLookups::Ask(const session::AccountLookupRecord& record) {
   const std::string account = asker.emplace_back(record.lookup)->account;
   if (is_closed_) return;
   ++askers_;
+  if (holds_logins_ && record.lookup->awaits_sync) {
+    if (askers_ > kAskersMax) return Answer(std::move(asker), "too many logins are waiting");
+    return held_.push_back(std::move(asker.front()));
+  }
+  record.lookup->awaits_sync = false;
   if (!resolver::IsAccountKey(account)) {
     NoteFailure(account);
     return Answer(std::move(asker), "invalid account key");
@@ -74,6 +80,12 @@ void AccountLookups::Ask(const session::AccountLookupRecord& record) {
   }
   if (found == pending_.end()) return Begin(account, {.askers = std::move(asker)});
   found->second.askers.push_back(std::move(asker.front()));
+}
+
+void AccountLookups::ReleaseLogins() {
+  holds_logins_ = false;
+  askers_ -= held_.size();
+  for (auto& lookup : std::exchange(held_, {})) Ask({.lookup = lookup.release()});
 }
 
 void AccountLookups::Begin(const std::string& account, Pending pending) {

@@ -46,6 +46,10 @@ class AccountLookups {
   void Open();
   void Close();
   void Ask(const session::AccountLookupRecord& record);
+  /// Questions with AccountLookup::awaits_sync wait from the one call to the other.
+  void HoldLogins() { holds_logins_ = true; }
+  void ReleaseLogins();
+  bool holds_logins() const { return holds_logins_; }
   /// `error` counts only if there is no such account in the catalog.
   void Finish(const std::string& account, std::string_view error);
   bool IsFetching(std::string_view account) const { return pending_.contains(account); }
@@ -112,6 +116,8 @@ class AccountLookups {
   const uint64_t timeout_ms_;
   std::vector<TrustedOperator> operators_;
   std::map<std::string, Pending, std::less<>> pending_;
+  Askers held_;
+  bool holds_logins_ = false;
   size_t askers_ = 0;
   std::vector<std::string> newly_wanted_;
   std::set<std::string, std::less<>> missing_;

@@ -19,6 +19,15 @@ absl::Status CheckOperators(resolver::Operators operators, resolver::Operators r
   return absl::OkStatus();
 }
 
+// Whether other servers will share the system account. A hub does not wait for its leaf nodes,
+// whose links need a login themselves.
+bool ExpectsResolverPeers(const Options& options) {
+  return !options.system_account.empty() &&
+         (options.cluster.port != 0 || options.gateway.port != 0 ||
+          std::ranges::count(options.leafnodes.remotes, options.system_account,
+                             &LeafRemoteOptions::account) > 0);
+}
+
 }  // namespace
 
 AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, io::Loop& loop,
@@ -31,7 +40,8 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
                 [this](const std::string& account) { Fetch(account); }),
       not_valid_yet_(std::move(sources.not_valid_yet)),
       url_(std::move(sources.url)),
-      needs_scan_(sources.needs_scan) {
+      needs_scan_(sources.needs_scan),
+      expects_peers_(ExpectsResolverPeers(shared.settings.options)) {
   accounts_.RestoreDeleted(sources.deleted);
   if (url_ != nullptr) {
     url_jobs_ = std::make_unique<JobThreads>(loop, "resolver", kUrlThreads, OpenWork::kAbandon);
@@ -43,7 +53,8 @@ AccountResolver::AccountResolver(AccountSources sources, shard::Shared& shared, 
   }
 }
 
-void AccountResolver::Open() {
+void AccountResolver::Open(bool takes_over) {
+  if (store_ != nullptr && expects_peers_ && !takes_over) store_->HoldLogins();
   if (needs_scan_) store_->CatchUp();
   accounts_.Open();
 }

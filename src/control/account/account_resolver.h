@@ -33,7 +33,8 @@ class AccountResolver {
                   base::TimerWheel& timers, delivery::ShardOutbox& outbox, AccountRollout& rollout,
                   ResolverSender::Envelope envelope);
 
-  void Open();
+  /// `takes_over`: the binary before an upgrade has handed its accounts over.
+  void Open(bool takes_over);
   void OnLookup(const session::AccountLookupRecord& record) { accounts_.Ask(record); }
   void OnRecord(const shard::ResolverRecord& record);
   void OnRemotes(size_t remotes);
@@ -69,6 +70,7 @@ class AccountResolver {
   std::unique_ptr<StoreRequests> store_;  // null: it has no directory
   size_t remotes_ = 0;
   const bool needs_scan_;
+  const bool expects_peers_;
   bool is_closed_ = false;
 };
 

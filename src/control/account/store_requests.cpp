@@ -68,8 +68,8 @@ StoreRequests::StoreRequests(io::Loop& loop, std::unique_ptr<Store> store, Accou
       inbox_(shard::ResolverInbox(settings.info.server_id)),
       update_words_(is_cache_ ? "jwt update cache" : "jwt update"),
       expiry_ms_(CacheExpiryMs(settings.options.resolver)),
-      store_(loop, std::move(store), accounts),
-      sync_(store_, accounts, sender, timers, log, settings.options.resolver, inbox_ + "pack") {
+      store_(loop, std::move(store), accounts, timers, log),
+      sync_(store_, accounts, sender, timers, log, settings.options.resolver, inbox_) {
   if (expiry_ms_ != 0) timers_.Arm(expiry_timer_, expiry_ms_);
 }
 
@@ -84,8 +84,9 @@ void StoreRequests::OnRemotes(size_t remotes) {
 }
 
 void StoreRequests::OnBatch(shard::ResolverBatch& batch) {
+  if (batch.dropped > 0) sync_.OnGap();
   for (shard::ResolverMessage& message : batch.messages) {
-    if (message.subject == sync_.inbox()) {
+    if (sync_.IsInbox(message.subject)) {
       sync_.OnAnswer(message);
     } else if (message.subject.starts_with(inbox_)) {
       OnFetched(std::move(message));
@@ -95,7 +96,7 @@ void StoreRequests::OnBatch(shard::ResolverBatch& batch) {
   }
   sync_.MergeAnswers();
   linked_servers_ = batch.linked_servers.value_or(linked_servers_);
-  if (batch.dropped > 0 || batch.has_new_link) sync_.Hurry();
+  if (batch.has_new_link) sync_.Hurry();
 }
 
 void StoreRequests::OnRequest(shard::ResolverMessage request) {

@@ -27,6 +27,7 @@ class StoreRequests {
   StoreRequests(const StoreRequests&) = delete;
   StoreRequests& operator=(const StoreRequests&) = delete;
 
+  void HoldLogins() { sync_.HoldLogins(); }
   void OnBatch(shard::ResolverBatch& batch);
   /// For AccountLookups: from the directory, else from other servers.
   void Fetch(const std::string& account);

@@ -9,6 +9,8 @@ namespace {
 
 constexpr uint64_t kFirstSyncPauseMs = 10;
 constexpr uint64_t kAnswerGapMs = 1000;
+constexpr char kFirstInboxToken[] = "first-pack";
+constexpr char kEndOfWaitingServer[] = "?";
 
 uint64_t SyncIntervalMs(const ResolverOptions& options) {
   const int64_t given = std::chrono::ceil<std::chrono::milliseconds>(options.interval).count();
@@ -19,7 +21,7 @@ uint64_t SyncIntervalMs(const ResolverOptions& options) {
 
 StoreSync::StoreSync(StoreThread& store, AccountLookups& accounts, ResolverSender& sender,
                      base::TimerWheel& timers, base::Log& log, const ResolverOptions& options,
-                     std::string inbox)
+                     const std::string& inbox)
     : store_(store),
       accounts_(accounts),
       sender_(sender),
@@ -27,7 +29,8 @@ StoreSync::StoreSync(StoreThread& store, AccountLookups& accounts, ResolverSende
       log_(log),
       is_cache_(options.kind == ResolverOptions::Kind::kCache),
       interval_ms_(SyncIntervalMs(options)),
-      inbox_(std::move(inbox)),
+      inbox_(inbox + "pack"),
+      first_inbox_(inbox + kFirstInboxToken),
       pause_ms_(interval_ms_) {
   if (!is_cache_) timers_.Arm(ask_timer_, pause_ms_);
 }
@@ -35,9 +38,51 @@ StoreSync::StoreSync(StoreThread& store, AccountLookups& accounts, ResolverSende
 void StoreSync::Close() {
   ask_timer_.Disarm();
   pack_timer_.Disarm();
+  begin_timer_.Disarm();
+  hold_timer_.Disarm();
+}
+
+void StoreSync::HoldLogins() {
+  first_.emplace();
+  accounts_.HoldLogins();
+  // The timers do not know yet how long the start has taken.
+  timers_.Arm(begin_timer_, 1);
+}
+
+void StoreSync::OnBeginTimer() { timers_.Arm(hold_timer_, resolver::FirstExchange::kQuietMs); }
+
+void StoreSync::OnHoldTimer() {
+  using resolver::FirstExchange;
+  if (!first_ || first_->is_late()) {
+    LOG_WARN(log_, "DirResolver - The first sync is not complete, admitting JWT logins anyway");
+    return Release();
+  }
+  timers_.Arm(hold_timer_, FirstExchange::kLongestMs - FirstExchange::kQuietMs);
+  first_->OnQuietOver();
+  ReleaseIfOver();
+}
+
+void StoreSync::ReleaseIfOver() {
+  if (!first_ || !first_->is_over()) return;
+  first_.reset();
+  // After the jobs that merge the answers. The timer stays, for a disk that hangs.
+  store_.Run(0, [this](resolver::Store&, resolver::News&) { return [this] { Release(); }; });
+}
+
+void StoreSync::Release() {
+  first_.reset();
+  begin_timer_.Disarm();
+  hold_timer_.Disarm();
+  accounts_.ReleaseLogins();
+}
+
+void StoreSync::OnGap() {
+  if (first_) first_->OnGap();
+  Hurry();
 }
 
 void StoreSync::Hurry() {
+  if (first_) first_->OnExpected();
   cache_rounds_ = 3;
   pause_ms_ = kFirstSyncPauseMs;
   if (ask_timer_.armed() && ask_timer_.expires() <= timers_.now() + pause_ms_) return;
@@ -55,7 +100,8 @@ void StoreSync::Ask() {
   store_.Run(0, [this](resolver::Store& store, resolver::News&) {
     return [this, hash = store.Hash(SecondsNow())] {
       busy_until_ms_ = 0;
-      sender_.Send(std::string(shard::kClaimsPackSubject), hash, inbox_);
+      if (first_) first_->OnExpected();
+      sender_.Send(std::string(shard::kClaimsPackSubject), hash, first_ ? first_inbox_ : inbox_);
     };
   });
 }
@@ -70,9 +116,18 @@ bool StoreSync::IsNeeded(std::string_view line) {
 }
 
 void StoreSync::OnAnswer(const shard::ResolverMessage& answer) {
-  if (answer.is_unheard) return;
-  const bool ends = answer.body.empty();
+  if (answer.is_unheard) {
+    if (first_) first_->OnUnheard();
+    return;
+  }
+  const bool sender_waits = answer.body == kEndOfWaitingServer;
+  const bool ends = answer.body.empty() || sender_waits;
   if (busy_until_ms_ != UINT64_MAX) busy_until_ms_ = ends ? 0 : timers_.now() + kAnswerGapMs;
+  if (ends && first_) {
+    Merge();  // which may find a gap
+    first_->OnEnd(sender_waits);
+  }
+  if (sender_waits) return;
   if (ends && is_cache_) {
     // The hash of a cache never matches, so each round brings all JWTs.
     pause_ms_ = std::max(pause_ms_, 2 * kAnswerGapMs);
@@ -86,9 +141,14 @@ void StoreSync::OnAnswer(const shard::ResolverMessage& answer) {
 }
 
 void StoreSync::MergeAnswers() {
+  Merge();
+  ReleaseIfOver();
+}
+
+void StoreSync::Merge() {
   std::string lines = std::exchange(answers_, {});
   if (lines.empty()) return;
-  if (store_.is_full()) return Hurry();
+  if (store_.is_full()) return OnGap();
   const size_t bytes = lines.size();
   store_.Run(bytes, [pack = std::move(lines)](resolver::Store& store, resolver::News& news) {
     store.Merge(pack, SecondsNow(), news);
@@ -108,7 +168,7 @@ void StoreSync::OnRequest(const shard::ResolverMessage& request) {
       // Tools send no hash.
       if (!is_same) return Continue({request.reply, {}, !request.body.empty()});
       --packs_;
-      sender_.Send(request.reply, {});
+      SendEnd(request.reply);
     };
   });
 }
@@ -127,7 +187,7 @@ void StoreSync::Continue(Pack pack) {
                   std::string(lines.status().message()).c_str());
       } else if (lines->empty()) {
         --packs_;
-        sender_.Send(next.reply, {});
+        SendEnd(next.reply);
       } else {
         shard::ResolverBatch batch;
         for (std::string& line : *lines)
@@ -138,6 +198,11 @@ void StoreSync::Continue(Pack pack) {
       }
     };
   });
+}
+
+void StoreSync::SendEnd(const std::string& reply) {
+  const bool tells_of_wait = accounts_.holds_logins() && reply.ends_with(kFirstInboxToken);
+  sender_.Send(reply, tells_of_wait ? kEndOfWaitingServer : "");
 }
 
 void StoreSync::OnPackTimer() {

@@ -90,18 +90,28 @@ JwtLogin::Answer JwtLogin::EnterAccount(bool may_look_up) {
   const accounts::Version* const account = FindAccount(user_.account());
   const auth::AccountClaims* const claims = account == nullptr ? nullptr : account->claims();
   const bool is_expired = claims != nullptr && claims->IsExpiredAt(UnixSecondsNow());
+  // The system account has a stand-in until its JWT is known, so that somebody can push that into a
+  // directory. A web server needs no push, and its failure must not hide revocations.
+  const bool is_stand_in = claims != nullptr && claims->jwt.empty();
+  const ResolverOptions::Kind kind = context.settings->options.resolver.kind;
+  const bool has_directory =
+      kind == ResolverOptions::Kind::kFull || kind == ResolverOptions::Kind::kCache;
+  const bool awaits_sync = has_directory && !context.knows_of_sync;
   // The resolver may also know a renewal.
-  if ((claims == nullptr || is_expired) && may_look_up) {
+  if ((claims == nullptr || is_expired || is_stand_in || awaits_sync) && may_look_up) {
     stage_ = Stage::kLookingUp;
     auto* const lookup = new AccountLookup{.account = user_.account(),
                                            .shard = context.shard,
                                            .client = client_.id(),
-                                           .check = ++login_.check_};
+                                           .check = ++login_.check_,
+                                           .error = {},
+                                           .awaits_sync = awaits_sync};
     context.outbox.SendPlain(context.outbox.interconnect().control(),
                              AccountLookupRecord{.lookup = lookup});
     return Answer::kLater;
   }
-  if (claims == nullptr) return Refuse("Account JWT lookup error: account missing");
+  if (claims == nullptr || (is_stand_in && !has_directory))
+    return Refuse("Account JWT lookup error: account missing");
   if (const TrustedOperator* const expired = resolver::ExpiredOperatorOf(
           context.settings->options.access.operators, claims->issuer, UnixSecondsNow())) {
     return Refuse(resolver::ExpiryText(*expired) + "; reload a renewed operator JWT to recover");
@@ -125,7 +135,9 @@ JwtLogin::Answer JwtLogin::EnterAccount(bool may_look_up) {
 
 void JwtLogin::OnAccountLookedUp(const AccountLookup& lookup) {
   if (stage_ != Stage::kLookingUp || lookup.check != login_.check_) return;
-  const bool is_unknown = !lookup.error.empty() && FindAccount(user_.account()) == nullptr;
+  client_.context().knows_of_sync |= !lookup.awaits_sync;
+  const bool is_unknown =
+      lookup.awaits_sync || (!lookup.error.empty() && FindAccount(user_.account()) == nullptr);
   client_.OnLoginAnswer(is_unknown ? Refuse("Account JWT lookup error: " + lookup.error)
                                    : EnterAccount(false));
 }

@@ -72,6 +72,30 @@ def test_a_new_link_brings_the_revocations_that_a_leaf_has_missed(nodes, own, re
     assert "Revoked" in client.last_words()
 
 
+def test_logins_at_a_starting_leaf_wait_for_the_resolver_of_its_hub(nodes, own, realm, link):
+    shop = realm.account()
+    outdated = realm.directory(preload=[shop])
+    shop.revoke()
+    hub = nodes.hub(top=realm.directory(preload=[shop]))
+    assert not admits(nodes.node("leaf", remotes=[link(hub, realm.system)], top=outdated), shop)
+
+
+def test_a_link_of_the_system_account_shows_the_hub_to_no_ordinary_user(nodes, own, realm, link, reference_command):
+    """A nats-server sends the requests of its users over that link."""
+    shop = realm.account()
+    config = realm.config("MEMORY", [realm.system, shop])
+    hub = nodes.hub(top=config)
+    leaf = nodes.node("leaf", reference_command, remotes=[link(hub, realm.system)], top=config)
+    await_system_link(realm, hub, leaf)
+    _listed, user, admin = User(hub, shop), User(leaf, shop), User(leaf, realm.system)
+    assert '"name":"leaf"' in user.request("$SYS.REQ.ACCOUNT.PING.CONNZ")
+    # The operator sees both, and asks later, so an answer to the user would have come.
+    admin.ask(f"$SYS.REQ.ACCOUNT.{shop.name}.CONNZ")
+    assert '"name":"hub"' in admin.answer() + admin.answer()
+    user.send(b"PING\r\n")
+    assert b"MSG" not in user.until(b"PONG\r\n")
+
+
 @pytest.mark.parametrize("by_reload", [False, True])
 def test_the_limit_on_clients_spans_the_link_and_a_link_counts_once(nodes, own, realm, link, by_reload):
     shop = realm.account({"limits": {"conn": 2, "leaf": 1}})

@@ -10,6 +10,7 @@ import pytest
 import jwts
 from harness import wait_for
 from realm import UPDATE, Account, Realm, User, admits, has_file
+from upgrades import upgrade
 
 DELETE = "$SYS.REQ.CLAIMS.DELETE"
 FAILED = "jwt update resulted in error - "
@@ -142,6 +143,30 @@ def test_a_revocation_counts_although_the_disk_fails(server):
         os.rmdir(path)
     assert system.push(account.jwt) == (200, "jwt updated")
     assert has_file(one, account) == account.jwt
+
+
+@pytest.mark.parametrize("then", ["kill", "stop", "upgrade"])
+def test_a_failed_write_is_retried(server, then):
+    realm = Realm()
+    revoked, deleted = realm.account(), realm.account()
+    one = server(config=realm.directory(options="allow_delete: true", preload=[revoked, deleted]))
+    blocks = [f"{one.dir}/jwt/{revoked.name}.jwt.new", f"{one.dir}/jwt/{deleted.name}.jwt.deleted.new"]
+    for path in blocks:
+        os.mkdir(path)
+    system = User(one, realm.system)
+    assert [system.push(revoked.revoke())[0], system.outcome(DELETE, realm.deletion(deleted))[0]] == [500, 500]
+    wait_for(lambda: "A restart would forget changes" in one.log(), "a failed retry")
+    if then == "upgrade":
+        upgrade(one)
+    for path in blocks:
+        os.rmdir(path)
+    if then == "stop":
+        one.end()
+    else:
+        wait_for(lambda: "has all changes again" in one.log(), "the retry")
+        one.kill()
+    one.start()
+    assert [admits(one, account) for account in (revoked, deleted)] == [False, False]
 
 
 def test_the_nats_command_pushes(server, nats_cli, tmp_path):

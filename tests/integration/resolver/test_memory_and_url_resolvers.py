@@ -81,6 +81,16 @@ def test_an_expired_operator_or_a_missing_system_account_stops_the_start(server)
         server(config=realm.config("MEMORY", [realm.system]))
 
 
+def test_the_system_account_admits_nobody_until_the_web_server_has_its_jwt(server, web):
+    realm = Realm()
+    config = web.config(realm)
+    del web.tokens[realm.system.name]
+    one = server(config=config)
+    assert not admits(one, realm.system)
+    web.serve(realm.system)
+    wait_for(lambda: admits(one, realm.system), "the JWT is not fetched")
+
+
 def test_a_login_waits_for_the_account_and_its_exporter(server, web):
     realm = Realm()
     exporter = realm.account({"exports": [{"subject": "news", "type": "stream"}]})

@@ -12,10 +12,10 @@ class Cluster:
     def __init__(self, server):
         self.server, self.realm, self.ports = server, Realm(), []
 
-    def add(self, kind="full", options="", preload=(), **how):
+    def add(self, kind="full", options="", preload=(), rest="", **how):
         routes = ", ".join(f'"nats://127.0.0.1:{port}"' for port in self.ports)
         self.ports.append(free_port())
-        rest = f"cluster {{name: C, listen: 127.0.0.1:{self.ports[-1]}, routes: [{routes}]}}"
+        rest += f"\ncluster {{name: C, listen: 127.0.0.1:{self.ports[-1]}, routes: [{routes}]}}"
         return self.server(config=self.realm.directory(kind, options, preload, rest), **how)
 
     def tell_all(self, member, count, subject, body):
@@ -55,6 +55,47 @@ def test_a_member_that_was_down_learns_revocations_and_deletions(cluster, kind):
         wait_for(lambda member=member: [admits(member, one) for one in (revoked, kept)] == [False, True], "revoked")
         assert has_file(member, deleted) is None
         wait_for(lambda member=member: not admits(member, deleted), "the deleted account is still in use")
+
+
+@pytest.mark.parametrize(("kind", "seed_was_down"), [("full", True), ("full", False), ("cache", True)])
+def test_a_member_that_was_down_admits_no_revoked_user_meanwhile(cluster, kind, seed_was_down):
+    """The seed lists no routes, so it has no peer until the other member dials again."""
+    account, kept = cluster.realm.account(), cluster.realm.account()
+    kinds = [kind, "full"] if seed_was_down else ["full", kind]
+    members = [cluster.add(one, preload=[account, kept], rest="authorization {timeout: 0.5}") for one in kinds]
+    away, other = members if seed_was_down else reversed(members)
+    cluster.tell_all(other, 2, "$SYS.REQ.CLAIMS.LIST", "")
+    away.kill()
+    cluster.tell_all(other, 1, UPDATE, account.revoke())
+    away.start()
+    assert not admits(away, account)
+    assert admits(away, kept)
+
+
+def test_a_new_member_admits_no_revoked_user_of_the_system_account(cluster, server):
+    realm = cluster.realm
+    realm.system.revoke()
+    cluster.add()
+    rest = f'cluster {{name: C, listen: 127.0.0.1:-1, routes: ["nats://127.0.0.1:{cluster.ports[0]}"]}}'
+    assert not admits(server(config=realm.config('{type: full, dir: "{dir}/jwt"}', rest=rest)), realm.system)
+
+
+def test_a_whole_cluster_starts_again_with_a_member_that_is_behind(cluster):
+    account, kept = cluster.realm.account(), cluster.realm.account()
+    first, *behind = members = [cluster.add(preload=[account, kept]) for _ in range(3)]
+    for member in behind:
+        member.kill()
+    cluster.tell_all(first, 1, UPDATE, account.revoke())
+    first.kill()
+    for member in members:
+        member.start()
+    assert [admits(member, one) for one in (account, kept) for member in reversed(members)] == [False] * 3 + [True] * 3
+
+
+def test_a_member_whose_peers_are_down_admits_users(cluster):
+    account = cluster.realm.account()
+    cluster.ports.append(free_port())
+    assert admits(cluster.add(preload=[account], rest="authorization {timeout: 0.5}"), account)
 
 
 def test_a_sync_does_not_undo_a_hard_deletion(cluster):

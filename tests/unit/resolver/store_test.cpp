@@ -239,16 +239,52 @@ TEST_F(StoreTest, AStartFinishesAnInterruptedDeletion) {
   EXPECT_FALSE(disk.files.contains(account + ".jwt"));
 }
 
-TEST_F(StoreTest, AFailedWriteIsNewsAndTheNextSyncRepeatsIt) {
+TEST_F(StoreTest, AFailedWriteCountsAndIsRetried) {
   Merge(Token(5));
   const std::string hash = store->Hash(kNow);
   disk.fails_writes = true;
-  EXPECT_FALSE(Push(Token(6)).ok());
-  EXPECT_EQ(news.accounts.back().claims().issued_at, 6);
-  EXPECT_EQ(store->Hash(kNow), hash);
+  EXPECT_FALSE(Push(Token(7)).ok());
+  EXPECT_EQ(news.accounts.back().claims().issued_at, 7);
+  EXPECT_NE(store->Hash(kNow), hash);
+  EXPECT_EQ(Stored(), Token(7));
+  EXPECT_FALSE(store->Retry().ok());
+  EXPECT_TRUE(store->is_behind());
   disk.fails_writes = false;
   Merge(Token(6));
-  EXPECT_EQ(Stored(), Token(6));
+  EXPECT_TRUE(store->Retry().ok());
+  EXPECT_TRUE(disk.is_synced && !store->is_behind());
+  Restart();
+  EXPECT_EQ(Stored(), Token(7));
+}
+
+TEST_F(StoreTest, AFailedDeletionIsPassedOnAndRetried) {
+  Merge(Token(5));
+  disk.fails_writes = disk.fails_removals = true;
+  Delete(5);
+  EXPECT_TRUE(store->Scan(true, kNow, [](const AccountJwt&) { ADD_FAILURE(); }).ok());
+  EXPECT_EQ(PackedLines(true), 1U);
+  disk.fails_writes = disk.fails_removals = false;
+  EXPECT_TRUE(store->Retry().ok());
+  EXPECT_EQ(Restart(), 0);
+  Merge(Token(5));
+  EXPECT_EQ(Stored(), "");
+}
+
+TEST_F(StoreTest, ARetryUndoesNoLaterChange) {
+  Merge(Token(5));
+  disk.fails_removals = true;
+  Delete(5);
+  disk.fails_removals = false;
+  ASSERT_TRUE(Push(Token(6)).ok());
+  EXPECT_TRUE(store->Retry().ok());
+  EXPECT_EQ(disk.files[account + ".jwt"], Token(6));
+
+  disk.fails_writes = true;
+  EXPECT_FALSE(Push(Token(7)).ok());
+  disk.fails_writes = false;
+  disk.files[account + ".jwt"] = Token(8);  // by the operator
+  EXPECT_TRUE(store->Retry().ok());
+  EXPECT_EQ(Stored(), Token(8));
 }
 
 TEST_F(StoreTest, AnUnreadableFileIsNotAMissingOne) {
