@@ -249,6 +249,7 @@ struct Register {
   // The forms for leaf nodes that the peer knows. They count for both directions.
   bool leaf_origins = false;        // LS+ and LMSG with the leaf's cluster
   bool leaf_unsub_origins = false;  // LS- names that cluster too
+  bool groups_apart = false;        // the peer keeps the queue groups of accounts apart
 };
 /// The accounts of a registered link have changed: see Register. Announce the interest again, and
 /// drop the peer's interest in accounts that are now in `without`. Or the peer has extended its

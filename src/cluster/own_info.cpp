@@ -53,6 +53,7 @@ std::string OwnInfo(const Settings& settings, const InfoExtras& extras) {
   info.ldm = extras.lame_duck;
   info.martlet_checks = proto::kMartletChecks;
   info.martlet_version = kVersion;
+  info.martlet_groups = true;
   info.martlet_configured = extras.configured;
   info.martlet_supercluster = settings.shares_streams;
   info.martlet_apart = extras.apart;

@@ -163,7 +163,8 @@ void Registration::Register(Link& link, const Peer& peer, int64_t slot) {
                              .without = accounts_.Without(link, peer),
                              .traces = link.info.proto >= proto::kTracingProto,
                              .leaf_origins = link.info.lnoc || link.info.ln,
-                             .leaf_unsub_origins = link.info.lnocu || link.info.ln});
+                             .leaf_unsub_origins = link.info.lnocu || link.info.ln,
+                             .groups_apart = link.info.martlet_groups});
   std::string text = "Registering remote route " + GoQuote(link.peer_id);
   if (!link.account.empty()) text += " for account " + GoQuote(link.account);
   core_.Say(LogLevel::kDebug, link, std::move(text));

@@ -7,6 +7,7 @@
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
 #include "proto/route_parser.h"
+#include "subject/group_name.h"
 #include "subject/reserved.h"
 
 namespace martlet::delivery {
@@ -157,6 +158,23 @@ bool Delivery::GoesInOne(const Message& message, const MatchResult& match) {
   return local_.RunGoesInOneToPlain(match);
 }
 
+// A name that is repeated must not become a mark on a route, nor multiply the message.
+[[gnu::always_inline]] inline void Delivery::FindNamed(std::string_view queues,
+                                                       const Message& message, const Source& source,
+                                                       const MatchResult& match) {
+  named_.clear();
+  for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
+    core_.delivery_steps += kFindGroupSteps;
+    if (match.has_namesakes) [[unlikely]] {
+      queues_.AddNamed(match, name, message, source, named_);
+    } else if (const MatchResult::Group* const group = match.FindGroup(name)) {
+      named_.push_back(group);
+    }
+  }
+  std::ranges::sort(named_);
+  named_.erase(std::unique(named_.begin(), named_.end()), named_.end());
+}
+
 bool Delivery::PublishLinked(const Message& message, std::optional<std::string_view> queues,
                              const Source& source, const MatchResult& match) {
   const bool has_groups = !queues || !queues->empty();
@@ -179,14 +197,7 @@ bool Delivery::PublishLinked(const Message& message, std::optional<std::string_v
     return PublishMarked(message, queues, source, match);
   if (GoesOnlyToLink(message, source, match)) return true;
   bool delivered = FanOutPlain(message, source, match);
-  // A name that is repeated must not become a mark on a route, nor multiply the message.
-  named_.clear();
-  for (std::string_view name; !(name = proto::TakeQueue(*queues)).empty();) {
-    core_.delivery_steps += kFindGroupSteps;
-    if (const MatchResult::Group* const group = match.FindGroup(name)) named_.push_back(group);
-  }
-  std::ranges::sort(named_);
-  named_.erase(std::unique(named_.begin(), named_.end()), named_.end());
+  FindNamed(*queues, message, source, match);
   for (const MatchResult::Group* const group : named_)
     delivered |= queues_.DeliverNamed(*group, match, message, source);
   return Finish(message, source, match) || delivered;
@@ -218,7 +229,7 @@ bool Delivery::SpreadRouted(const Message& run, std::string_view queues, const S
   const std::string_view name = proto::TakeQueue(queues);
   if (!proto::TakeQueue(queues).empty()) return false;
   const MatchResult::Group* group = match.FindGroup(name);
-  if (group == nullptr) return false;
+  if (group == nullptr || (match.has_namesakes && !subject::IsExactGroup(name))) return false;
   const bool done = queues_.Spread(*group, run, source, false);
   local_.ExpireSubscriptions();
   return done;
@@ -228,12 +239,18 @@ void Delivery::PublishRoutedOne(const Message& message, std::string_view queues,
                                 const Source& source, const MatchResult& match) {
   if (GoesOnlyToLink(message, source, match)) return;
   bool delivered = FanOutPlain(message, source, match);
-  for (std::string_view name; !(name = proto::TakeQueue(queues)).empty();) {
-    const MatchResult::Group* group = match.FindGroup(name);
-    core_.delivery_steps += kFindGroupSteps;
-    if (group == nullptr) continue;
+  const auto serve = [&](const MatchResult::Group* group) {
     delivered |= queues_.DeliverOneToGroup(*group, message, source, 0) ||
                  queues_.PassOn(*group, match, message, source);
+  };
+  for (std::string_view name, rest = queues; !(name = proto::TakeQueue(rest)).empty();) {
+    if (match.has_namesakes) [[unlikely]] {
+      FindNamed(queues, message, source, match);
+      std::ranges::for_each(named_, serve);
+      break;
+    }
+    core_.delivery_steps += kFindGroupSteps;
+    if (const MatchResult::Group* const group = match.FindGroup(name)) serve(group);
   }
   if (peers_.has_targets()) {
     peers_.SendToTargets(message, source);

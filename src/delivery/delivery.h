@@ -109,6 +109,8 @@ class Delivery {
                                                   const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
+  void FindNamed(std::string_view queues, const Message& message, const Source& source,
+                 const subject::MatchResult& match);
   bool SpreadRouted(const Message& run, std::string_view queues, const Source& source,
                     const subject::MatchResult& match);
   void PublishRoutedOne(const Message& message, std::string_view queues, const Source& source,
@@ -128,7 +130,8 @@ class Delivery {
   PickFence fence_{core_};
   QueueMembers members_{core_, fence_};
   QueueDelivery queues_{core_, local_, shards_, peers_, leaves_, members_};
-  std::vector<const subject::MatchResult::Group*> named_;  // by the present message of a link
+  std::vector<const subject::MatchResult::Group*>
+      named_;  // by the present message of another server
   Origin own_origin_ = Origin::kServer;
   ServiceImports imports_{core_, *this};
 };

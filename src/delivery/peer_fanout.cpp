@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <ranges>
 #include <utility>
 
 #include "base/contains_byte.h"
@@ -12,6 +13,7 @@
 #include "delivery/route_exports.h"
 #include "delivery/route_recipient.h"
 #include "proto/route_parser.h"
+#include "subject/group_name.h"
 
 namespace martlet::delivery {
 
@@ -20,6 +22,9 @@ using subject::MatchResult;
 using subject::RouteKey;
 
 namespace {
+
+// A quarter of the longest control line that a peer reads by default.
+constexpr size_t kGroupListBytesMax = 16 << 10;
 
 std::string PassedOn(uint32_t rank, const Source& source, std::string_view queue) {
   const std::string mark =
@@ -60,7 +65,7 @@ bool PeerFanout::PickRemote(const MatchResult::Group& group, uint32_t pick) {
   for (const Filter* filter : group.remote) {
     const uint32_t weight = filter->weight();
     if (pick < weight) {
-      AddTarget(filter->route(), group.queue);
+      AddTarget(filter->route(), group.told);
       return true;
     }
     pick -= weight;
@@ -131,6 +136,9 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
     return SendWithOtherReply(route, queues, message, source, shared);
   if (PeerWouldMisread(message)) [[unlikely]]
     return core_.stats.refused.Add(message.count);
+  if (queues.size() > kGroupListBytesMax && SendInParts(route, queues, message, source, shared))
+      [[unlikely]]
+    return;
   const unsigned shard = subject::ShardOf(route);
   if (shard == core_.shard) {
     const auto found = core_.routes.find(route);
@@ -154,6 +162,31 @@ void PeerFanout::SendToRoute(RouteKey route, std::string_view queues, const Mess
     if (of_piece != nullptr) of_piece->Release();
     next += count;
   }
+}
+
+// Thousands of importers may use one name, and too long a line would close the connection. Only a
+// Martlet is sent the names that tell them apart, and it takes a copy for one group alone.
+bool PeerFanout::SendInParts(RouteKey route, std::string_view queues, const Message& message,
+                             const Source& source, SharedPayload*& shared) {
+  if (IsPassedOn(queues)) return false;
+  std::string first;
+  std::vector<std::string_view> later;
+  size_t room = kGroupListBytesMax;
+  for (const auto word : std::views::split(queues, ' ')) {
+    const std::string_view name(word.begin(), word.end());
+    const bool may_wait = subject::ChosenGroup(name) != name;
+    if (may_wait && name.size() >= room) {
+      later.push_back(name);
+      continue;
+    }
+    if (may_wait) room -= name.size() + 1;
+    first.append(first.empty() ? "" : " ").append(name);
+  }
+  if (later.empty()) return false;
+  SendToRoute(route, first, message, source, shared);
+  for (const std::string_view name : later)
+    SendToRoute(route, PassedOn(kLowestRank, source, name), message, source, shared);
+  return true;
 }
 
 void PeerFanout::SendWithOtherReply(RouteKey route, std::string_view queues, Message message,
@@ -235,6 +268,7 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
   if (peer.import == nullptr) {
     send(message);
   } else {
+    queues = subject::GroupsInImporter(queues, renamed_groups_);
     Message imported = message;
     imported.subject = peer.import->ToLocal(message.subject, renamed_);
     SetTrail(imported, message.trail(), core_.TrailStepFor(message), trail_);

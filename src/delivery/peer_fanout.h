@@ -84,6 +84,9 @@ class PeerFanout {
   [[gnu::noinline]] void SendWithOtherReply(subject::RouteKey route, std::string_view queues,
                                             Message message, const Source& source,
                                             SharedPayload*& shared);
+  [[gnu::cold, gnu::noinline]] bool SendInParts(subject::RouteKey route, std::string_view queues,
+                                                const Message& message, const Source& source,
+                                                SharedPayload*& shared);
   [[gnu::noinline]] size_t PlaceAmongMany(subject::RouteKey route);
   void OnOrTo(unsigned shard, const HoldRecord& record);
 
@@ -104,6 +107,7 @@ class PeerFanout {
   std::string_view other_reply_;
   std::string trail_;
   std::string renamed_;  // the subject of an imported message
+  std::string renamed_groups_;
 };
 
 }  // namespace martlet::delivery

@@ -90,8 +90,11 @@ MatchResult::Group ForSecondDraw(const MatchResult::Group& group, const MatchRes
   for (const Filter* plain : match.leaves) {
     if (plain->rank() == 0) served.insert(TargetOf(*plain));
   }
-  MatchResult::Group rest = {
-      .queue = group.queue, .filters = group.filters, .shards = group.shards, .stamp = group.stamp};
+  MatchResult::Group rest = {.queue = group.queue,
+                             .told = group.told,
+                             .filters = group.filters,
+                             .shards = group.shards,
+                             .stamp = group.stamp};
   for (const Filter* filter : group.remote) {
     if (!served.contains(filter->route())) rest.remote.push_back(filter);
   }
@@ -184,6 +187,25 @@ bool QueueDelivery::DeliverToGroup(const MatchResult::Group& group, const Messag
   return delivered;
 }
 
+// The sender has drawn once for a name that covers several groups, or knows of only one of them. So
+// each gets the message from here, unless that would take it where it has been or may not go.
+void QueueDelivery::AddNamed(const MatchResult& match, std::string_view name,
+                             const Message& message, const Source& source,
+                             std::vector<const MatchResult::Group*>& named) {
+  const auto leads_on = [&](const Filter* filter) {
+    return PeerOf(*filter).holder == leaf::Holder::kRoutedLink ||
+           leaves_.Reaches(*filter, message, source);
+  };
+  const std::span<const MatchResult::Group> groups = match.GroupsNamed(name);
+  const size_t before = named.size();
+  for (const MatchResult::Group& group : groups.size() > 1 ? groups : groups.first(0)) {
+    if (!group.filters.empty() || !group.remote.empty() ||
+        std::ranges::any_of(group.leaves, leads_on))
+      named.push_back(&group);
+  }
+  if (named.size() == before && !groups.empty()) named.push_back(&groups.front());
+}
+
 bool QueueDelivery::DeliverNamed(const MatchResult::Group& group, const MatchResult& match,
                                  const Message& message, const Source& source) {
   if (message.count > 1 && !message.is_in_transfer && Spread(group, message, source, false))
@@ -267,7 +289,7 @@ bool QueueDelivery::SendAsLastResort(const MatchResult::Group& group, const Mess
     if (SendPick(group, shard, message, source, tried, Search::kLastResort)) return true;
   }
   const Filter* const behind_link = leaves_.Pick(group, message, source);
-  if (behind_link != nullptr) peers_.AddTarget(behind_link->route(), group.queue);
+  if (behind_link != nullptr) peers_.AddTarget(behind_link->route(), group.told);
   return behind_link != nullptr;
 }
 
@@ -302,7 +324,7 @@ bool QueueDelivery::Spread(const MatchResult::Group& group, const Message& run,
       local_.DeliverTo(*share.member, picked, source);
     } else if (share.route != 0) {
       SharedPayload* shared = nullptr;  // small ones go without
-      peers_.SendToRoute(share.route, group.queue, picked, source, shared);
+      peers_.SendToRoute(share.route, group.told, picked, source, shared);
     } else {
       shards_.ForwardPicks(share.shard, group, picked, source);
     }
@@ -413,7 +435,7 @@ bool QueueDelivery::PassOn(const MatchResult::Group& group, const MatchResult& m
     return true;
   const Filter* link = is_routed ? PickForRouted(rest, message, have_left) : nullptr;
   if (link != nullptr && PeerOf(*link).holder == leaf::Holder::kUplink &&
-      peers_.ReturnToCaller(group.queue, message, source))
+      peers_.ReturnToCaller(group.told, message, source))
     return true;
   if (link == nullptr && !is_refused) link = leaves_.PickToPassOn(rest, message, source);
   if (link != nullptr) peers_.PassOnTo(*link, message, source);

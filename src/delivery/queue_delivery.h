@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "delivery/leaf_fanout.h"
 #include "delivery/local_fanout.h"
@@ -39,6 +40,9 @@ class QueueDelivery {
   /// The same for a group that a link has named to this server alone, with PassOn() for the rest.
   bool DeliverNamed(const subject::MatchResult::Group& group, const subject::MatchResult& match,
                     const Message& message, const Source& source);
+  /// Appends the groups for which another server has sent the message under this name.
+  void AddNamed(const subject::MatchResult& match, std::string_view name, const Message& message,
+                const Source& source, std::vector<const subject::MatchResult::Group*>& named);
   /// As DeliverToGroup() for a single message, without the shards in `tried`.
   bool DeliverOneToGroup(const subject::MatchResult::Group& group, const Message& message,
                          const Source& source, subject::ShardSet tried);

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "delivery/recipient.h"
+#include "subject/group_name.h"
 
 namespace martlet::delivery {
 namespace {
@@ -126,7 +127,7 @@ Subscription* QueueMembers::FindReserved(uint32_t id) const {
 
 bool QueueMembers::HasBroken(subject::AccountId account, std::string_view queue,
                              const subject::MatchResult::Group* group) const {
-  if (broken_.contains(base::TableHash(queue, account))) return true;
+  if (broken_.contains(base::TableHash(subject::LocalGroup(queue), account))) return true;
   if (group == nullptr) return false;
   for (const subject::Filter* filter : group->filters) {
     for (subject::Subscriber* member : filter->local(core_.shard)) {

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "subject/group_name.h"
+
 namespace martlet::delivery {
 namespace {
 
@@ -15,6 +17,7 @@ uint32_t CountIfOpenToCore(const MemberConditions& member) {
 bool MemberConditions::Rules::Permit(const Message& message, std::string_view queue) const {
   if (import != nullptr && message.is_private) return false;
   if (!NeedsCheck(checks, message)) return true;
+  queue = subject::ChosenGroup(queue);
   if (import == nullptr) return MayReceive(user->permissions, message, queue);
   thread_local std::string renamed;
   Message imported = message;

@@ -60,6 +60,7 @@ struct Register {
   bool traces = false;           // the peer supports message tracing
   bool is_martlet = false;       // the peer
   bool takes_passed_on = false;  // see delivery::kPassedOnMark
+  bool groups_apart = false;     // at the handshake; see session::GroupAnnouncer
   StreamTerms streams = {};
 };
 

@@ -299,6 +299,7 @@ void Handshake::Register(Link& link, const proto::RouteInfo& info) {
                                      .traces = info.proto >= proto::kTracingProto,
                                      .is_martlet = link.is_martlet,
                                      .takes_passed_on = info.martlet_passes_on,
+                                     .groups_apart = info.martlet_groups,
                                      .streams = link.streams});
   core_.Tell(link, cluster::Proceed{link.id});
 }

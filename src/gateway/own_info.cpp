@@ -39,7 +39,7 @@ std::string OwnInfo::Line() const {
   }
   info.gateway_nrp = info.gateway_iom = true;
   info.martlet_version = kVersion;
-  info.martlet_passes_on = true;
+  info.martlet_passes_on = info.martlet_groups = true;
   info.martlet_jetstream = core_.has_streams();
   info.martlet_supercluster = core_.shares_streams();
   info.martlet_jetstreams = ClustersWithStreams(core_);

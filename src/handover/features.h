@@ -19,11 +19,13 @@ inline constexpr Features kGateways = 1U << 5U;
 inline constexpr Features kMappedStreams = 1U << 8U;
 /// It takes all recent message ids in chunks; see jetstream::RecentIds.
 inline constexpr Features kIdChunks = 1U << 9U;
+/// It keeps the queue groups of accounts apart; see subject/group_name.h.
+inline constexpr Features kGroupsApart = 1U << 12U;
 /// No binary has it: for a state that cannot be exported.
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kIdChunks | kMappedStreams | kWebsocket | kTls |
-                                         kLeafLinks | kRaftConnections | kMqtt | kGateways;
+inline constexpr Features kOwnFeatures = kGroupsApart | kIdChunks | kMappedStreams | kWebsocket |
+                                         kTls | kLeafLinks | kRaftConnections | kMqtt | kGateways;
 
 }  // namespace martlet::handover

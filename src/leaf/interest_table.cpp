@@ -261,7 +261,8 @@ bool InterestTable::Continue(Listener& listener, size_t entries) {
     if (entries == 0) return false;
     const bool takes_near =
         far == of_links_.end() || (near != of_cluster_.end() && near->first < far->first);
-    const auto& [key, entry] = *(takes_near ? near : far)++;
+    const Entries::value_type& next = *(takes_near ? near : far)++;
+    const auto& [key, entry] = next;
     if (entries == 1) listener.told_ = key;
     if (entry.number >= listener.knows_from_) continue;
     const auto [subject, queue] = SplitKey(key);
@@ -272,17 +273,36 @@ bool InterestTable::Continue(Listener& listener, size_t entries) {
       near_loops.push_back(subject);
       continue;
     }
-    const Holder holder = HolderInCycle((listener.kind_ & kSpoke) != 0);
-    if (!imported_.empty() && Hears(listener.kind_, holder, subject)) {
-      const ImportDepths depths =
-          DepthsAsTold(weight, ImportedOf(entry, OriginKey(0, holder)), queue);
-      if (depths.IsImported()) listener.TellDepths({subject, queue, depths});
-    }
+    if (const ImportDepths depths = DepthsFor(listener, next, weight); depths.IsImported())
+      listener.TellDepths({subject, queue, depths});
     if (weight > 0) listener.Tell(subject, queue, AsTold(weight, queue));
   }
   listener.knows_from_ = 0;
   std::string().swap(listener.told_);
   return true;
+}
+
+ImportDepths InterestTable::DepthsFor(const Listener& listener, const Entries::value_type& wanted,
+                                      uint64_t weight) const {
+  const auto [subject, queue] = SplitKey(wanted.first);
+  const Holder holder = HolderInCycle((listener.kind_ & kSpoke) != 0);
+  if (imported_.empty() || !Hears(listener.kind_, holder, subject)) return {};
+  return DepthsAsTold(weight, ImportedOf(wanted.second, OriginKey(0, holder)), queue);
+}
+
+void InterestTable::ForEachGroupKnownTo(
+    const Listener& listener,
+    absl::FunctionRef<void(const DepthsLine&, uint32_t weight)> each) const {
+  for (const Entries* const entries : {&of_cluster_, &of_links_}) {
+    for (const Entries::value_type& wanted : *entries) {
+      const auto& [key, entry] = wanted;
+      const auto [subject, queue] = SplitKey(key);
+      if (queue.empty() || (entry.number < listener.knows_from_ && key > listener.told_)) continue;
+      if (const uint64_t weight = WeightFor(listener, entry, subject))
+        each({subject, queue, DepthsFor(listener, wanted, weight)}, AsTold(weight, queue));
+    }
+    if ((listener.kind_ & kIsolated) != 0) return;
+  }
 }
 
 bool InterestTable::Dissolve(size_t entries) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
+#include <absl/functional/function_ref.h>
 
 #include "handover/fields.h"
 #include "leaf/import_depths.h"
@@ -101,6 +102,10 @@ class InterestTable {
   /// Visits at most `entries` of those that it does not know. Returns whether it knows all now.
   bool Continue(Listener& listener, size_t entries);
 
+  /// The filters with a queue group that it has been told of.
+  void ForEachGroupKnownTo(const Listener& listener,
+                           absl::FunctionRef<void(const DepthsLine&, uint32_t weight)> each) const;
+
   bool has_listeners() const { return listener_count_ > 0; }
   std::vector<Listener*> listeners() const;
   /// Frees a table without listeners in pieces. Returns whether it is empty.
@@ -156,6 +161,8 @@ class InterestTable {
   uint64_t WeightFor(const Listener& listener, const Entry& entry, std::string_view subject) const;
   void TellChange(const Entries::value_type& changed, const Share& share, int64_t delta);
   ImportDepths ImportedOf(const Entry& entry, uint64_t id) const;
+  ImportDepths DepthsFor(const Listener& listener, const Entries::value_type& wanted,
+                         uint64_t weight) const;
   void SetImported(const Entry& entry, uint64_t id, const ImportDepths& depths);
   // Before `delta` is applied.
   void ChangeDepths(const Entries::value_type& changed, const Share& share, int64_t delta,

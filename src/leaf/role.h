@@ -18,6 +18,7 @@ struct Role {
   bool takes_headers = false;
   bool traces = false;           // the peer traces messages
   bool takes_passed_on = false;  // see delivery::kPassedOnMark
+  bool groups_apart = false;     // at the handshake; see session::GroupAnnouncer
   std::string origin = {};       // the peer's cluster; empty: it has named none
   std::string peer_name = {};
   std::string peer_account = {};  // its name for the account; empty: unknown

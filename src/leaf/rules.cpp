@@ -76,7 +76,9 @@ bool Rules::DeniesAlias(std::string_view subject) const {
 
 bool Rules::Announces(std::string_view filter, std::string_view queue) const {
   if (IsExemptInterest(filter)) return true;
-  if (untaken_groups_ != nullptr && !untaken_groups_->MaySubscribe(filter, queue)) return false;
+  if (untaken_groups_ != nullptr &&
+      !untaken_groups_->MaySubscribe(filter, subject::ChosenGroup(queue)))
+    return false;
   if (IsRelayedReply(filter) && subject::HasWildcard(filter)) return true;
   const auto overlaps = [&](const std::string& entry) { return subject::Overlap(entry, filter); };
   const auto covers = [&](const std::string& entry) { return subject::Covers(entry, filter); };

@@ -8,6 +8,7 @@
 
 #include "auth/permissions.h"
 #include "leaf/role.h"
+#include "subject/group_name.h"
 
 namespace martlet::leaf {
 
@@ -27,8 +28,8 @@ class Rules {
   }
   /// The same for the members of a queue group there. `queue` may be empty.
   bool Sends(std::string_view subject, std::string_view queue) const {
-    return Sends(subject) &&
-           (unsent_groups_ == nullptr || !unsent_groups_->DeniesReceive(subject, queue));
+    return Sends(subject) && (unsent_groups_ == nullptr ||
+                              !unsent_groups_->DeniesReceive(subject, subject::ChosenGroup(queue)));
   }
   /// A message may come from it, not counting permitted responses.
   bool Takes(std::string_view subject) const {

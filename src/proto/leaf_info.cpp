@@ -72,7 +72,8 @@ LeafFields FieldsOf(LeafInfo& info) {
           {"export", info.exports},
           {"info_on_connect", info.info_on_connect},
           {"leafnode_urls", info.leafnode_urls, info.info_on_connect},
-          {"martlet_passes_on", info.martlet_passes_on}};
+          {"martlet_passes_on", info.martlet_passes_on},
+          {"martlet_groups", info.martlet_groups}};
 }
 
 LeafFields FieldsOf(LeafConnect& connect) {
@@ -98,7 +99,8 @@ LeafFields FieldsOf(LeafConnect& connect) {
           {"proxy_sig", connect.proxy_sig},
           {"lang", connect.lang},
           {"gateway", connect.gateway},
-          {"martlet_passes_on", connect.martlet_passes_on}};
+          {"martlet_passes_on", connect.martlet_passes_on},
+          {"martlet_groups", connect.martlet_groups}};
 }
 
 void WriteLeafFields(const LeafFields& fields, json::Writer& json) {

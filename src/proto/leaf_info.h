@@ -46,6 +46,8 @@ struct LeafInfo {
   std::vector<std::string> leafnode_urls = {};  // always beside info_on_connect
   /// Not in the reference: the sender takes queue messages whose first member has left.
   bool martlet_passes_on = false;
+  /// Not in the reference: the sender keeps the queue groups of accounts apart.
+  bool martlet_groups = false;
 
   friend bool operator==(const LeafInfo&, const LeafInfo&) = default;
 };
@@ -77,6 +79,7 @@ struct LeafConnect {
   std::string lang = {};           // only clients send it
   std::string gateway = {};        // only gateways send it
   bool martlet_passes_on = false;  // as in LeafInfo
+  bool martlet_groups = false;     // the same
 
   friend bool operator==(const LeafConnect&, const LeafConnect&) = default;
 };

@@ -87,6 +87,7 @@ void WriteInfo(const RouteInfo& info, Of of, std::string_view end, std::string& 
     json.OptionalList("martlet_jetstreams", info.martlet_jetstreams);
     json.OptionalMember("martlet_passes_on", info.martlet_passes_on);
     json.OptionalMember("martlet_supercluster", info.martlet_supercluster);
+    json.OptionalMember("martlet_groups", info.martlet_groups);
   }
   json.EndObject();
   out += end;

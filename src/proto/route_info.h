@@ -107,6 +107,8 @@ struct RouteInfo {
   bool martlet_passes_on = false;
   /// Not in the reference: that JetStream has the scope `supercluster`. Also on a route.
   bool martlet_supercluster = false;
+  /// Not in the reference: the sender keeps the queue groups of accounts apart.
+  bool martlet_groups = false;
   friend bool operator==(const RouteInfo&, const RouteInfo&) = default;
 };
 

@@ -85,6 +85,7 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"gateway_nrp", kInfo, &RouteInfo::gateway_nrp},
     {"gateway_iom", kInfo, &RouteInfo::gateway_iom},
     {"martlet_passes_on", kInfo, &RouteInfo::martlet_passes_on},
+    {"martlet_groups", kInfo, &RouteInfo::martlet_groups},
     {"martlet_supercluster", kInfo, &RouteInfo::martlet_supercluster},
     {"martlet_jetstream", kInfo, &RouteInfo::martlet_jetstream},
     {"martlet_jetstreams", kInfo, &RouteInfo::martlet_jetstreams},

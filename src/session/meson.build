@@ -55,6 +55,7 @@ session_sources = files(
   'gateway/gateway_messages.cpp',
   'gateway/gateway_session.cpp',
   'gateway/reply_router.cpp',
+  'interest/group_announcer.cpp',
   'interest/local_interest.cpp',
   'interest/leaf_publisher.cpp',
   'interest/peer_interest.cpp',

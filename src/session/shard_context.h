@@ -72,6 +72,7 @@ struct ShardContext : delivery::ShardCore {
   FailoverHold failover{*this};
   std::vector<ClientSession*> uplinks;     // the links that are up and lead to a hub
   Tracer* tracer = nullptr;                // null: nothing is traced
+  bool exports_groups_apart = true;        // the next binary has handover::kGroupsApart
   std::vector<Service*> services_at_work;  // that want Work() in this turn
   base::LinkedList roster;  // clients in the order of their arrival, interspersed with markers
 

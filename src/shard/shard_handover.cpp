@@ -233,6 +233,7 @@ bool ShardHandover::IsStalled(size_t awaited) {
 
 void ShardHandover::Export(handover::Writer& out) {
   session::ShardContext& context = shard_.context_;
+  context.exports_groups_apart = (features_ & handover::kGroupsApart) != 0;
   // More than they usually take; pages that stay untouched cost nothing.
   constexpr size_t kConnectionBytes = 1024;
   constexpr size_t kSubscriptionBytes = 128;

@@ -11,6 +11,7 @@
 #include "session/gateway/gateway_session.h"
 #include "session/interest/leaf_traffic.h"
 #include "session/leaf/leaf_link.h"
+#include "subject/group_name.h"
 #include "subject/subject.h"
 
 namespace martlet::shard {
@@ -494,7 +495,7 @@ void Snapshots::TellInterest(Piece& piece) {
     piece.interest.push_back({.key = filter.route(),
                               .account = account,
                               .subject = std::string(filter.text()),
-                              .queue = std::string(filter.queue())});
+                              .queue = std::string(subject::ChosenGroup(filter.queue()))});
   });
   piece.last = interest_from_ == 0;
 }

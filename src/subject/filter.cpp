@@ -5,6 +5,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "subject/group_name.h"
 
 namespace martlet::subject {
 
@@ -91,7 +92,8 @@ Filter::Filter(const Identity& identity, unsigned owner)
   if (!queued_) return;
   const auto queue_bytes = static_cast<uint32_t>(identity.queue.size());
   std::memcpy(out, &queue_bytes, sizeof queue_bytes);
-  std::copy(identity.queue.begin(), identity.queue.end(), out + sizeof queue_bytes);
+  *std::copy(identity.queue.begin(), identity.queue.end(), out + sizeof queue_bytes) =
+      kGroupSeparator;
 }
 
 Filter::~Filter() {

@@ -211,6 +211,8 @@ class Filter : public BasicListNode<StdSync> {
     std::memcpy(&bytes, Chars() + text_bytes_, sizeof bytes);
     return {Chars() + text_bytes_ + sizeof bytes, bytes};
   }
+  /// The exact name of a group of this server's own clients; see group_name.h. REQUIRES: queued().
+  std::string_view queue_and_separator() const { return {queue().data(), queue().size() + 1}; }
   bool queued() const { return queued_; }
 
   /// Wanted by another server, over this route; `weight` is the number of its members of the group.
@@ -281,11 +283,11 @@ class Filter : public BasicListNode<StdSync> {
   Others& OthersOrNew(unsigned shards);
 
   // The characters begin right after the last member, in what would be padding: the text; then, in
-  // a queue group, the size of its name and the name.
+  // a queue group, the size of its name, the name and kGroupSeparator.
   static constexpr size_t kCharsAt = 54;
   static size_t Bytes(std::string_view text, std::string_view queue) {
     const size_t bytes =
-        kCharsAt + text.size() + (queue.empty() ? 0 : sizeof(uint32_t) + queue.size());
+        kCharsAt + text.size() + (queue.empty() ? 0 : sizeof(uint32_t) + queue.size() + 1);
     return bytes > 56 ? bytes : 56;
   }
   char* Chars() { return reinterpret_cast<char*>(this) + kCharsAt; }

@@ -56,9 +56,11 @@ inline constexpr std::string_view kHubTransferGroup = "$JS.TRANSFER.HUB";
 struct alignas(64) MatchResult {
   using Filters = absl::InlinedVector<const Filter*, 2>;
 
-  /// One queue group over all matching filters that name it.
+  /// One queue group over all matching filters that name it. Its names are those of group_name.h,
+  /// and point into a filter.
   struct Group {
-    std::string_view queue;         // points into the first filter
+    std::string_view queue;         // on this server
+    std::string_view told = {};     // in messages to others: the chosen one, unless groups share it
     Filters filters;                // of this server
     Filters remote;                 // of other servers, with their weights
     LeafFilters leaves;             // the same behind links, of this server or of a peer
@@ -84,13 +86,15 @@ struct alignas(64) MatchResult {
   ShardSet plain_shards = 0;  // shards with at least one plain member
 
   absl::InlinedVector<const Filter*, 4> plain;  // those without a queue group
-  std::vector<Group> groups;                    // in the order of their names where they are many
+  std::vector<Group> groups;                    // by name, if they are many or any is imported
   /// Of the plain filters, those with members on the shard that asked: their number, and the
   /// members of the first. It stays true while the stamp is current: only the list's contents may
   /// change, never whether it is empty.
   uint32_t local_filters = 0;
   uint8_t crossings = 0;  // bits of Crossing
   uint8_t marks = 0;      // bits of Mark
+  bool has_imported_groups = false;
+  bool has_namesakes = false;  // groups of several accounts have the same chosen name
   const LocalList* first_local = nullptr;
   Filters remote;      // plain ones of other servers; a route may appear more than once
   LeafFilters leaves;  // the same behind links, of this server or of a peer
@@ -102,8 +106,17 @@ struct alignas(64) MatchResult {
   absl::InlinedVector<uint32_t, 4> imports;
 
   static constexpr size_t kManyGroups = 16;
-  /// Null if this group has no interest in the subject.
+  /// Null if this group has no interest in the subject. Of several that the name covers, the first.
   const Group* FindGroup(std::string_view queue) const {
+    const Group* const same = FindSameGroup(queue);
+    return same != nullptr ? same : FindRelatedGroup(queue);
+  }
+  /// All that another server means by the name.
+  std::span<const Group> GroupsNamed(std::string_view name) const;
+  /// Sorts the groups, joins those that share one draw, and names them. REQUIRES: there are any.
+  void UniteGroups();
+  const Group* FindRelatedGroup(std::string_view name) const;
+  const Group* FindSameGroup(std::string_view queue) const {
     if (groups.size() < kManyGroups) {
       for (const Group& group : groups) {
         if (group.queue == queue) return &group;
@@ -129,6 +142,7 @@ struct alignas(64) MatchResult {
     first_local = nullptr;
     steps = 0;
     marks = 0;
+    has_imported_groups = has_namesakes = false;
     ClearCrossings();
   }
   void ClearCrossings() {

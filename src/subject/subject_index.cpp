@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "subject/group_name.h"
 #include "subject/subject.h"
 
 namespace martlet::subject {
@@ -290,7 +291,10 @@ class SubjectIndex::Probes {
   /// All have been added.
   void Finish() {
     Flush();
-    if (result_.groups.size() >= MatchResult::kManyGroups) UniteGroups();
+    // To look for each among many would take too long: some have a place for each filter by now.
+    if (result_.groups.size() < MatchResult::kManyGroups && !result_.has_imported_groups) return;
+    CountSteps(4 * result_.groups.size());
+    result_.UniteGroups();
   }
 
  private:
@@ -347,41 +351,17 @@ class SubjectIndex::Probes {
     (filter.queued() ? GroupOf(filter).remote : result_.remote).push_back(&filter);
   }
   MatchResult::Group& GroupOf(const Filter& filter) {
-    const std::string_view queue = filter.queue();
+    const std::string_view queue = LocalGroup(filter.queue());
     if (result_.groups.size() < MatchResult::kManyGroups) {
       for (MatchResult::Group& group : result_.groups) {
         if (group.queue == queue) return group;
       }
     }
     MatchResult::Group& group = result_.groups.emplace_back();
-    group.queue = queue;
+    group.queue = group.told = queue;
+    result_.has_imported_groups |= ChosenGroup(queue).size() != queue.size();
     group.stamp = result_.stamp;
     return group;
-  }
-
-  // To look for each among many would take too long: some have a place for each filter by now.
-  void UniteGroups() {
-    std::vector<MatchResult::Group>& groups = result_.groups;
-    CountSteps(4 * groups.size());
-    const auto before = [](const auto& one, const auto& other) { return one.queue < other.queue; };
-    // Those of one filter stand in the index in this order.
-    if (!std::is_sorted(groups.begin(), groups.end(), before)) {
-      std::sort(groups.begin(), groups.end(), before);
-    }
-    size_t last = 0;
-    for (size_t i = 1; i < groups.size(); ++i) {
-      MatchResult::Group& group = groups[i];
-      if (group.queue != groups[last].queue) {
-        if (++last != i) groups[last] = std::move(group);
-        continue;
-      }
-      MatchResult::Group& same = groups[last];
-      same.filters.insert(same.filters.end(), group.filters.begin(), group.filters.end());
-      same.shards |= group.shards;
-      same.remote.insert(same.remote.end(), group.remote.begin(), group.remote.end());
-      for (const Filter* filter : group.leaves) same.leaves.push_back(filter);
-    }
-    groups.resize(last + 1);
   }
 
   const SubjectIndex& index_;

@@ -54,6 +54,7 @@ void CheckInfo(std::string_view text) {
   WriteGossip(*info, gossip);
   auto of_another = *info;
   of_another.martlet_checks = 0;
+  of_another.martlet_groups = false;
   of_another.martlet_store.clear();
   line.clear();
   WriteRouteInfo(of_another, line);

@@ -9,6 +9,7 @@ Intended differences, which are not looked at:
            jetstream, domain, xkey      not there
            martlet_checks               Martlet's own: it takes checks of interest
            martlet_configured           Martlet's own: it has dialled a route of its configuration
+           martlet_groups               Martlet's own: it keeps the queue groups of accounts apart
            martlet_store                Martlet's own: whether it has JetStream
            martlet_version              Martlet's own: its release
            compression, gossip_mode     where the transcript's server is 2.9.10 or 2.10.27, which
@@ -42,7 +43,8 @@ from route_martlet import Failure
 
 IGNORED = {b"INFO": {"version", "go", "git_commit", "nonce", "proto", "lnoc", "lnocu", "ln",
                      "jetstream", "domain", "xkey", "martlet_checks",
-                     "martlet_configured", "martlet_store", "martlet_version"},
+                     "martlet_configured", "martlet_groups", "martlet_store",
+                     "martlet_version"},
            b"CONNECT": {"lnoc", "ln"}}
 NOT_KNOWN = {"2.9.10": {"compression", "gossip_mode"}, "2.10.27": {"gossip_mode"},
              "0.0.1": {"compression", "gossip_mode"}}

@@ -20,7 +20,8 @@ proto::LeafInfo InfoAbout(const proto::ServerInfo& server, LinkId link) {
           .cluster = server.cluster,
           .domain = server.domain,
           .api_lvl = server.api_lvl,
-          .martlet_passes_on = true};
+          .martlet_passes_on = true,
+          .martlet_groups = true};
 }
 
 absl::StatusOr<proto::LeafConnect> ConnectOf(const Caller& caller,
@@ -47,7 +48,8 @@ absl::StatusOr<proto::LeafConnect> ConnectOf(const Caller& caller,
       .compress_mode = std::string(caller.compression),
       .remote_account = std::string(caller.account),
       .protocol = kLinkProtocol,
-      .martlet_passes_on = greeting.martlet_passes_on};
+      .martlet_passes_on = greeting.martlet_passes_on,
+      .martlet_groups = greeting.martlet_groups};
   if (solicitation.seed.empty()) return connect;
   const std::optional<auth::Nkey> seed = auth::DecodeSeed(solicitation.seed);
   if (!seed || seed->kind == auth::NkeyKind::kCurve) {

@@ -52,6 +52,8 @@ void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,
   ExportDetails(client, out);
   client.admission_.Export(client, out);
   client.input_.Export(out);
+  if (link != nullptr && !client.context().exports_groups_apart)
+    client.leaf()->traffic()->PutGroupsTogether();
   if (link != nullptr) client.PrepareOutput();
   client.ExportOutput(out, wire);
   ExportSubscriptions(client, out);

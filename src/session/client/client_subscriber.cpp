@@ -12,6 +12,7 @@
 #include "session/client/client_session.h"
 #include "session/departures.h"
 #include "session/lower_limit.h"
+#include "subject/group_name.h"
 #include "subject/move_mark.h"
 #include "subject/subject.h"
 
@@ -69,6 +70,7 @@ bool ClientSubscriber::MaySubscribe(const proto::Op& op) {
   const Options& options = client_.context().settings->options;
   const auth::Permissions* allowed = client_.permissions();
   if (op.queue == "_sys_" || op.queue.starts_with(subject::kMoveGroup) ||
+      !subject::IsChoosableGroup(op.queue) ||
       (allowed != nullptr && !allowed->MaySubscribe(op.subject, op.queue))) {
     const std::string subject = GoQuote(op.subject);
     const std::string queue = op.queue.empty() ? "" : GoQuote(op.queue);

@@ -15,7 +15,10 @@
 namespace martlet::session {
 
 GatewayAnnouncer::GatewayAnnouncer(GatewaySession& link, gateway::StreamTerms terms)
-    : link_(link), board_(link.context().gateway->board), terms_(terms) {}
+    : GroupAnnouncer(Repeats::kIfPresenceChanges, link.role().groups_apart),
+      link_(link),
+      board_(link.context().gateway->board),
+      terms_(terms) {}
 
 GatewayAnnouncer::~GatewayAnnouncer() { board_.Leave(*this); }
 
@@ -41,6 +44,18 @@ void GatewayAnnouncer::Tell(const ClusterInterest::Wanted& wanted, bool on) {
 }
 
 void GatewayAnnouncer::Write(const ClusterInterest::Wanted& wanted, bool on) {
+  Announce({wanted.account, {}, wanted.subject, wanted.queue, on ? 1U : 0U});
+}
+
+void GatewayAnnouncer::ForEachTold(absl::FunctionRef<void(const Line&)> each) {
+  board_.interest().ForEachKnownTo(*this, [&](const ClusterInterest::Wanted& wanted) {
+    if (Allows(terms_, wanted.subject)) each({wanted.account, {}, wanted.subject, wanted.queue, 1});
+  });
+}
+
+void GatewayAnnouncer::WriteLine(const Line& told) {
+  const ClusterInterest::Wanted wanted = {told.account, told.subject, told.queue};
+  const bool on = told.weight != 0;
   ShardContext& context = link_.context();
   const std::string& account = context.accounts[wanted.account].name;
   std::string line;
@@ -80,8 +95,11 @@ bool GatewayAnnouncer::has_room() const {
 void GatewayAnnouncer::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
   ClusterInterest::Export(*this, out);
-  const handover::Writer::Group all(out);
-  for (const subject::AccountId account : accounts_) out.Number(account);
+  {
+    const handover::Writer::Group all(out);
+    for (const subject::AccountId account : accounts_) out.Number(account);
+  }
+  out.Flag(tells_apart());
 }
 
 void GatewayAnnouncer::Import(handover::Reader& in) {
@@ -90,6 +108,8 @@ void GatewayAnnouncer::Import(handover::Reader& in) {
   board_.Inherit(*this);
   for (handover::Reader all = fields.Group(); all.more();)
     accounts_.insert(link_.context().accounts.Read(all));
+  set_tells_apart(fields.Flag());
+  RecountGroups();
 }
 
 }  // namespace martlet::session

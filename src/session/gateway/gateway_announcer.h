@@ -5,6 +5,7 @@
 
 #include "gateway/events.h"
 #include "session/gateway/cluster_interest.h"
+#include "session/interest/group_announcer.h"
 
 namespace martlet::session {
 
@@ -13,7 +14,7 @@ class GatewaySession;
 
 /// Ownership: a part of its link's session, from the registration to the end.
 /// Thread:    its shard's.
-class GatewayAnnouncer final : public ClusterInterest::Listener {
+class GatewayAnnouncer final : public ClusterInterest::Listener, public GroupAnnouncer {
  public:
   /// Start() or Import() must follow.
   GatewayAnnouncer(GatewaySession& link, gateway::StreamTerms terms);
@@ -36,6 +37,8 @@ class GatewayAnnouncer final : public ClusterInterest::Listener {
  private:
   bool Allows(gateway::StreamTerms terms, std::string_view filter) const;
   void Write(const ClusterInterest::Wanted& wanted, bool on);
+  void WriteLine(const Line& told) override;
+  void ForEachTold(absl::FunctionRef<void(const Line&)> each) override;
 
   GatewaySession& link_;
   GatewayBoard& board_;

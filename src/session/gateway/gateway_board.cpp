@@ -9,6 +9,7 @@
 #include "session/shard_context.h"
 #include "subject/ack_mark.h"
 #include "subject/cluster_scope.h"
+#include "subject/group_name.h"
 #include "subject/move_mark.h"
 
 namespace martlet::session {
@@ -50,7 +51,7 @@ void GatewayBoard::Leave(GatewayAnnouncer& link) {
 }
 
 void GatewayBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
-  Set(0, {filter.account(), filter.text(), filter.queue()}, weight != 0);
+  Set(0, {filter.account(), filter.text(), subject::ExactGroup(filter.queue())}, weight != 0);
 }
 
 void GatewayBoard::OnPeerInterest(const PeerInterest& interest) {

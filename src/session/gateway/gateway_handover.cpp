@@ -10,6 +10,8 @@
 namespace martlet::session {
 
 void GatewaySession::Export(handover::Writer& out) {
+  if (!context().exports_groups_apart && role_.is_martlet)
+    is_outbound() ? SendLine(GroupAnnouncer::kTogetherLine) : announcer_->TellApart(false);
   {
     const handover::Writer::Group identity(out);
     out.Number(id());
@@ -82,6 +84,8 @@ void GatewaySession::Import(handover::Reader& in) {
   role_.streams.keeps_short_acks = fields.Flag();
   if (fields.more()) incoming_moves_.Import(fields, context().accounts);
   SetStreamTerms(role_.streams);
+  if (role_.is_martlet && (is_outbound() || !announcer_->tells_apart()))
+    SendLine(GroupAnnouncer::kApartLine);
   // The last PING may not have left before the pause, so the peer gets some time to answer it.
   const auto interval = PingInterval(*context().options);
   context().timers.Arm(ping_timer_, ToMs(heartbeat_.awaits_pong() ? interval : interval / 2));

@@ -195,7 +195,7 @@ void GatewaySession::Execute(const proto::RouteOp& op) {
       host_.Report(cluster::ErrorCame{id(), std::string(op.argument)});
       return Close(CloseReason::kParseError);
     case RouteOpKind::kOk:
-      return;
+      return OnGroupsLine(op.argument);
     default:
       break;
   }
@@ -228,6 +228,15 @@ void GatewaySession::OnInfo(std::string_view text) {
     Pause(Wait::kControl);
   }
   host_.Report(cluster::InfoCame{id(), *std::move(info)});
+}
+
+// Interest travels in one direction, so only the outbound side answers.
+void GatewaySession::OnGroupsLine(std::string_view argument) {
+  const bool apart = GroupAnnouncer::IsArgumentOf(GroupAnnouncer::kApartLine, argument);
+  if (interest_ != nullptr && apart) return SendLine(GroupAnnouncer::kApartLine);
+  if (announcer_ != nullptr &&
+      (apart || GroupAnnouncer::IsArgumentOf(GroupAnnouncer::kTogetherLine, argument)))
+    announcer_->TellApart(apart);
 }
 
 void GatewaySession::OnInterest(const proto::RouteOp& op) {

@@ -112,6 +112,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   void Execute(const proto::RouteOp& op);
   void OnConnect(std::string_view text);
   void OnInfo(std::string_view text);
+  void OnGroupsLine(std::string_view argument);
   void OnInterest(const proto::RouteOp& op);
   void OnParseError();
   void Refuse(std::string_view text, CloseReason reason, std::string_view error = {});

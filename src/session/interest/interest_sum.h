@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/hash.h"
+#include "subject/group_name.h"
 
 namespace martlet::session {
 
@@ -27,7 +28,7 @@ class InterestSum {
 
  private:
   static uint64_t HashOf(std::string_view subject, std::string_view queue) {
-    return base::HashBytes(subject, base::HashBytes(queue, 0));
+    return base::HashBytes(subject, base::HashBytes(subject::ChosenGroup(queue), 0));
   }
 
   uint64_t filters_ = 0;

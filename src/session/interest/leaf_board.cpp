@@ -10,6 +10,7 @@
 #include "session/interest/local_interest.h"
 #include "subject/ack_mark.h"
 #include "subject/domain.h"
+#include "subject/group_name.h"
 
 namespace martlet::session {
 namespace {
@@ -107,11 +108,12 @@ void LeafBoard::OnLocal(const subject::Filter& filter, uint32_t weight) {
     return table->interest.Set({.holder = leaf::Holder::kRoute, .id = kFixedShare.id},
                                filter.text(), {}, uint32_t{filter.TotalMembers() != 0});
   }
+  const std::string queue = subject::ExactGroup(filter.queue());
   // As for routes: nats-server counts a new group as one member until another weight follows.
   if (weight > 1 && (table->complete_after <= walks_ || table->is_inherited) &&
-      !table->interest.Has(filter.text(), filter.queue()))
-    table->interest.Set(kClientsShare, filter.text(), filter.queue(), 1);
-  table->interest.Set(kClientsShare, filter.text(), filter.queue(), weight);
+      !table->interest.Has(filter.text(), queue))
+    table->interest.Set(kClientsShare, filter.text(), queue, 1);
+  table->interest.Set(kClientsShare, filter.text(), queue, weight);
 }
 
 void LeafBoard::OnPeerInterest(const PeerInterest& interest) {
@@ -237,7 +239,11 @@ void LeafBoard::Import(handover::Reader& in) {
 }
 
 void LeafBoard::FinishImport() {
-  for (const auto& [account, table] : tables_) BeginWalk(account, *table);
+  for (const auto& [account, table] : tables_) {
+    for (leaf::InterestTable::Listener* const link : table->interest.listeners())
+      static_cast<LeafTraffic*>(link)->FinishImport();
+    BeginWalk(account, *table);
+  }
 }
 
 }  // namespace martlet::session

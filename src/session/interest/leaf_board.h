@@ -40,6 +40,11 @@ class LeafBoard {
   /// Its imports or mappings may have changed.
   void OnAccountChanged(AccountId account);
 
+  /// REQUIRES: the account has a link.
+  const leaf::InterestTable& InterestOf(AccountId account) const {
+    return tables_.at(account)->interest;
+  }
+
   bool busy() const { return walk_.is_active() || !telling_.empty() || !dissolving_.empty(); }
   void Continue();
 

@@ -15,6 +15,7 @@
 #include "session/interest/local_interest.h"
 #include "session/leaf/leaf_link.h"
 #include "session/lower_limit.h"
+#include "subject/group_name.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -30,6 +31,7 @@ uint64_t OriginIdOf(const leaf::Role& role, const ClientSession& link) {
 
 LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role role)
     : Listener(role.is_spoke, role.is_isolated, OriginIdOf(role, client)),
+      GroupAnnouncer(Repeats::kIfWeightChanges, role.groups_apart),
       client_(client),
       output_(output),
       role_(std::move(role)),
@@ -88,8 +90,12 @@ void LeafTraffic::Close(std::unique_ptr<RemoteInterest> interest, uint64_t steps
 
 void LeafTraffic::Tell(std::string_view subject, std::string_view queue, uint32_t weight) {
   if (client_.closing() || !rules().Announces(subject, queue)) return;
+  Announce({.subject = subject, .queue = queue, .weight = weight});
+}
+
+void LeafTraffic::WriteLine(const Line& told) {
   std::string line;
-  proto::AppendLeafInterest({}, subject, queue, weight, line);
+  proto::AppendLeafInterest({}, told.subject, told.queue, told.weight, line);
   if (client_.Logs(base::LogLevel::kTrace))
     client_.Log(base::LogLevel::kTrace,
                 TraceOut(std::string_view(line).substr(0, line.size() - 2)));
@@ -99,8 +105,20 @@ void LeafTraffic::Tell(std::string_view subject, std::string_view queue, uint32_
 
 void LeafTraffic::TellDepths(const leaf::DepthsLine& line) {
   if (client_.closing() || !rules().Announces(line.subject, line.queue)) return;
+  AnnounceDepths({.subject = line.subject, .queue = line.queue, .depths = line.depths});
+}
+
+void LeafTraffic::WriteDepths(const Line& told) {
   ++client_.context().operation_steps;
-  output_.SendLine(line.Text());
+  output_.SendLine(leaf::DepthsLine{told.subject, told.queue, told.depths}.Text());
+}
+
+void LeafTraffic::ForEachTold(absl::FunctionRef<void(const Line&)> each) {
+  const leaf::InterestTable& table = client_.context().interest->leaves().InterestOf(role_.account);
+  table.ForEachGroupKnownTo(*this, [&](const leaf::DepthsLine& told, uint32_t weight) {
+    if (rules().Announces(told.subject, told.queue))
+      each({.subject = told.subject, .queue = told.queue, .weight = weight, .depths = told.depths});
+  });
 }
 
 const std::string& LeafTraffic::peer_id() const { return client_.leaf()->peer_id(); }
@@ -141,6 +159,7 @@ LeafTraffic::Fault LeafTraffic::OnInterest(const proto::RouteOp& op) {
 
 void LeafTraffic::OnOk(std::string_view argument) {
   trail_ = delivery::IsTrail(argument) ? argument : "";
+  if (OnGroupsLine(argument, [&](std::string_view line) { output_.SendLine(line); })) return;
   const auto line = leaf::DepthsLine::Parse(argument);
   if (!line || line->depths.Total() > (line->queue.empty() ? 1 : RemoteInterest::kWeightMax))
     return;
@@ -252,6 +271,8 @@ void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue
                                 absl::FunctionRef<bool(const accounts::LinkPointer&)> applies) {
   const accounts::Routing* const routing = client_.context().versions.RoutingOf(role_.account);
   if (routing == nullptr || before == now || subject.starts_with(leaf::kLoopPrefix)) return;
+  const std::string group =
+      subject::ImportedGroup(queue, client_.context().accounts[role_.account].name);
   routing->stream_filters.ForEachOverlapping(subject, [&](uint32_t place) {
     const accounts::LinkPointer& import = routing->streams[place];
     if (!applies(import)) return true;
@@ -260,9 +281,9 @@ void LeafTraffic::ChangeShadows(std::string_view subject, std::string_view queue
     if (shadow == shadows_.end())
       shadow = shadows_.insert(shadow, Open(import, wanted_->leaf()->rules));
     const std::string filter = import->RemoteFilter(subject);
-    leaf::ImportDepths sum = (*shadow)->DepthsOf(import->exporter(), filter, queue);
+    leaf::ImportDepths sum = (*shadow)->DepthsOf(import->exporter(), filter, group);
     sum.Replace(before.Deeper(), now.Deeper());
-    (*shadow)->SetDepths(import->exporter(), filter, queue, sum);
+    (*shadow)->SetDepths(import->exporter(), filter, group, sum);
     return true;
   });
 }
@@ -316,6 +337,17 @@ Source LeafTraffic::AsSource() const {
 
 // An upgrade -------------------------------------------------------------------------------------
 
+void LeafTraffic::PutGroupsTogether() {
+  if (!role_.takes_passed_on) return;  // no Martlet
+  output_.SendLine(kTogetherLine);
+  TellApart(false);
+}
+
+void LeafTraffic::FinishImport() {
+  RecountGroups();
+  if (role_.takes_passed_on && !tells_apart()) output_.SendLine(kApartLine);
+}
+
 void LeafTraffic::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
   out.Flag(knows_all_);
@@ -327,6 +359,7 @@ void LeafTraffic::Export(handover::Writer& out) const {
     for (const leaf::GatewayReplies::Reply& reply : replies_.all()) out.Text(reply.prefixed);
   }
   out.Text(trail_);
+  out.Flag(tells_apart());
 }
 
 void LeafTraffic::Import(handover::Reader& in) {
@@ -344,6 +377,7 @@ void LeafTraffic::Import(handover::Reader& in) {
     if (subject::HasGatewayPrefix(prefixed)) AwaitResponse(prefixed);
   }
   if (const std::string_view trail = fields.Text(); delivery::IsTrail(trail)) trail_ = trail;
+  set_tells_apart(fields.Flag());
   wanted_->ForEach([&](const subject::Filter& filter) { CountMember(filter.text(), true); });
 }
 

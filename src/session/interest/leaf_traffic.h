@@ -19,6 +19,7 @@
 #include "leaf/rules.h"
 #include "proto/route_parser.h"
 #include "session/intake.h"
+#include "session/interest/group_announcer.h"
 #include "session/interest/remote_interest.h"
 #include "session/mqtt/copy_scope.h"
 
@@ -29,7 +30,7 @@ class ClientSession;
 /// Announces this server's interest from Start() on, and withdraws the peer's at its end.
 ///
 /// Thread: its shard's.
-class LeafTraffic final : public leaf::InterestTable::Listener {
+class LeafTraffic final : public leaf::InterestTable::Listener, public GroupAnnouncer {
  public:
   /// For the caller to report; each ends the link.
   enum class Fault : uint8_t { kNone, kLoop, kForbiddenInterest, kForbiddenMessage };
@@ -41,6 +42,8 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
 
   /// This or Import() must follow the construction.
   void Start();
+  /// Before its output is exported, if the next binary does not keep the groups of accounts apart.
+  void PutGroupsTogether();
   /// Without the role.
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);
@@ -52,7 +55,8 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   /// A request that OnMessage() has admitted, and EarlyReads has held.
   void PublishHeld(Message request);
   Source AsSource() const;
-  /// The argument of a +OK: a leaf::DepthsLine, or the trail of the messages up to the next one.
+  /// The argument of a +OK: a leaf::DepthsLine, a line of the GroupAnnouncer, or the trail of the
+  /// messages up to the next one.
   void OnOk(std::string_view argument);
   /// Whether the trail shows that a route has brought this message; see delivery/member_mark.h.
   bool HasComeByRoute(std::string_view subject);
@@ -79,8 +83,12 @@ class LeafTraffic final : public leaf::InterestTable::Listener {
   void OnToldAll();
   void CloseForLoop();
   void OnImportsChanged();
+  void FinishImport();
 
  private:
+  void WriteLine(const Line& told) override;
+  void WriteDepths(const Line& told) override;
+  void ForEachTold(absl::FunctionRef<void(const Line&)> each) override;
   std::unique_ptr<RemoteInterest> Open(accounts::LinkPointer import,
                                        std::shared_ptr<const leaf::Rules> rules,
                                        std::string_view gateway_prefix = {});

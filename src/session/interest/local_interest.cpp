@@ -338,6 +338,7 @@ void LocalInterest::Inherit(RouteInterest& route) { routes_.push_back(&route); }
 void LocalInterest::FinishImport() {
   DropTablesOfNobody();
   for (RouteInterest* route : routes_) {
+    route->FinishImport();
     if (!route->told_all()) AddNewcomer(*route);
   }
   routes_.empty() ? downlinks_.Clear() : BeginWalk();

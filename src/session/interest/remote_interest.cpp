@@ -1,10 +1,12 @@
 #include "session/interest/remote_interest.h"
 
+#include <algorithm>
 #include <string>
 
 #include "base/check.h"
 #include "delivery/accounts.h"
 #include "session/interest/peer_interest.h"
+#include "subject/group_name.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -128,12 +130,22 @@ size_t RemoteInterest::RemoveDoubtful(AccountId account) {
 
 void RemoteInterest::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
+  const auto write = [&](const Key& key, uint32_t weight) {
+    out.Number(key.account);
+    out.Text(key.subject);
+    out.Text(key.queue);
+    out.Number(weight);
+  };
+  // As the peer is going to announce them to such a binary; see GroupAnnouncer.
+  absl::flat_hash_map<Key, uint32_t, Hash, Equal> together;
   ForEach([&](const Filter& filter) {
-    out.Number(filter.account());
-    out.Text(filter.text());
-    out.Text(filter.queue());
-    out.Number(filter.weight());
+    if (context_.exports_groups_apart || !filter.queued())
+      return write(KeyOf(&filter), filter.weight());
+    uint32_t& sum =
+        together[Key{filter.account(), filter.text(), subject::ChosenGroup(filter.queue())}];
+    sum = std::min(sum + filter.weight(), kWeightMax);
   });
+  for (const auto& [key, weight] : together) write(key, weight);
 }
 
 void RemoteInterest::Import(handover::Reader& in) {

@@ -11,6 +11,7 @@
 #include "session/departures.h"
 #include "session/interest/local_interest.h"
 #include "session/route/route_session.h"
+#include "subject/group_name.h"
 #include "subject/subject.h"
 
 namespace martlet::session {
@@ -33,11 +34,15 @@ bool MayPass(const Rules& rules, std::string_view subject) {
 }  // namespace
 
 RouteInterest::RouteInterest(RouteSession& route, ShardContext& context, subject::RouteKey key)
-    : route_(route), context_(context), wanted_(std::make_unique<RemoteInterest>(context, key)) {}
+    : GroupAnnouncer(Repeats::kAlways, false),
+      route_(route),
+      context_(context),
+      wanted_(std::make_unique<RemoteInterest>(context, key)) {}
 
 void RouteInterest::Join(RouteRole& role) {
   peer_exports_ = std::move(role.exports);
   checks_ = role.checks;
+  set_tells_apart(role.groups_apart);
   has_origins_ = role.leaf_origins;
   has_unsub_origins_ = role.leaf_unsub_origins;
   SetRank();
@@ -55,6 +60,7 @@ void RouteInterest::SetRank() {
 void RouteInterest::JoinAgain() {
   told_all_ = false;
   context_.interest->JoinAgain(*this);
+  RecountGroups();
 }
 
 void RouteInterest::Leave() {
@@ -100,10 +106,19 @@ void RouteInterest::Tell(const Announcement& announcement) {
 }
 
 void RouteInterest::Write(const Announcement& announcement) {
-  const auto& [id, subject, queue, weight] = announcement;
+  const auto& [account, subject, queue, weight] = announcement;
+  Announce({account, {}, subject, subject::ExactGroup(queue), weight});
+}
+
+void RouteInterest::WriteLine(const Line& told) {
+  const auto& [id, origin, subject, queue, weight, depths] = told;
   const std::string_view account = route_.accounts().NameInLine(id);
   std::string line;
-  if (weight == 0) {
+  if (!origin.empty()) {
+    std::string front(weight != 0 || has_unsub_origins_ ? origin : std::string_view());
+    if (!front.empty() && !account.empty()) front += ' ';
+    proto::AppendLeafInterest(front.append(account), subject, queue, weight, line);
+  } else if (weight == 0) {
     proto::AppendRoutedUnsub(account, subject, queue, line);
   } else if (!queue.empty()) {
     proto::AppendRoutedSub(account, subject, queue, weight, line);
@@ -129,15 +144,27 @@ void RouteInterest::WriteDownlink(const PeerInterest& sum) {
                                               " has no support for leaf nodes; its clients cannot "
                                               "reach those of this server");
   }
-  std::string front(sum.weight != 0 || has_unsub_origins_ ? sum.origin : std::string_view());
-  const std::string_view account = route_.accounts().NameInLine(sum.account);
-  if (!front.empty() && !account.empty()) front += ' ';
-  std::string line;
-  proto::AppendLeafInterest(front.append(account), sum.subject, sum.queue, sum.weight, line);
-  if (route_.Logs(LogLevel::kTrace)) {
-    route_.Log(LogLevel::kTrace, TraceOut(std::string_view(line).substr(0, line.size() - 2)));
-  }
-  route_.SendLine(line);
+  Announce({sum.account, sum.origin, sum.subject, sum.queue, sum.weight});
+}
+
+void RouteInterest::ForEachTold(absl::FunctionRef<void(const Line&)> each) {
+  const auto visit = [&](const Line& line) {
+    if (Carries(line.account) && MayPass(context_.settings->options.cluster.import, line.subject))
+      each(line);
+  };
+  context_.interest->ForEach([&](const Announcement& told) {
+    if (!told.queue.empty())
+      visit({told.account, {}, told.subject, subject::ExactGroup(told.queue), told.weight});
+  });
+  if (!has_origins_) return;
+  std::string cursor;
+  context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](const PeerInterest& sum) {
+    if (!sum.queue.empty()) visit({sum.account, sum.origin, sum.subject, sum.queue, sum.weight});
+  });
+}
+
+bool RouteInterest::TakeGroupsLine(std::string_view argument) {
+  return joined_ && OnGroupsLine(argument, [&](std::string_view line) { route_.SendLine(line); });
 }
 
 void RouteInterest::OnToldAll() {
@@ -265,11 +292,12 @@ void RouteInterest::SendChecks() {
   context_.interest->ForEachAccount([&](AccountId account, const InterestSum& sum) {
     if (!Carries(account)) return;
     std::string line;
-    proto::WriteInterestCheck({.account = context_.accounts[account].name,
-                               .filters = static_cast<int64_t>(sum.filters()),
-                               .sum = base::Hexadecimal(sum.sum()),
-                               .replayed = replayed},
-                              line);
+    proto::WriteInterestCheck(
+        {.account = context_.accounts[account].name,
+         .filters = static_cast<int64_t>(sum.filters() - FoldedFilters(account)),
+         .sum = base::Hexadecimal(sum.sum()),
+         .replayed = replayed},
+        line);
     route_.SendLine(line);
   });
 }
@@ -314,6 +342,17 @@ void RouteInterest::WithdrawDownlinks() {
   });
 }
 
+void RouteInterest::PutGroupsTogether() {
+  if (!checks_) return;
+  route_.SendLine(kTogetherLine);
+  TellApart(false);
+}
+
+void RouteInterest::FinishImport() {
+  RecountGroups();
+  if (checks_ && !tells_apart()) route_.SendLine(kApartLine);
+}
+
 void RouteInterest::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
   for (const bool flag :
@@ -323,12 +362,15 @@ void RouteInterest::Export(handover::Writer& out) const {
   out.Texts(peer_exports_.allow);
   out.Texts(peer_exports_.deny);
   wanted_->Export(out);
-  const handover::Writer::Group origins(out);
-  for (const auto& [origin, wanted] : behind_) {
-    const handover::Writer::Group one(out);
-    out.Text(origin);
-    wanted->Export(out);
+  {
+    const handover::Writer::Group origins(out);
+    for (const auto& [origin, wanted] : behind_) {
+      const handover::Writer::Group one(out);
+      out.Text(origin);
+      wanted->Export(out);
+    }
   }
+  out.Flag(tells_apart());
 }
 
 void RouteInterest::Import(handover::Reader& in) {
@@ -347,6 +389,7 @@ void RouteInterest::Import(handover::Reader& in) {
     if (origin.empty()) one.Fail("the interest of a leaf node has no origin");
     Behind(origin).Import(one);
   }
+  set_tells_apart(fields.Flag());
   joined_ = true;
   context_.interest->Inherit(*this);
   if (checks_) context_.timers.Arm(check_timer_, InterestAudit::kPeriodMs);

@@ -17,6 +17,7 @@
 #include "delivery/carried_accounts.h"
 #include "proto/route_info.h"
 #include "proto/route_parser.h"
+#include "session/interest/group_announcer.h"
 #include "session/interest/inherited_interest.h"
 #include "session/interest/interest_audit.h"
 #include "session/interest/peer_interest.h"
@@ -35,7 +36,7 @@ struct RouteRole;
 /// Source:    docs/internals/spec/route-protocol.md section 4,
 /// docs/internals/spec/cluster-behaviour.md section 10;
 ///            reference updateRemoteRoutePerms, processRemoteSub, processRemoteUnsub.
-class RouteInterest {
+class RouteInterest final : public GroupAnnouncer {
  public:
   RouteInterest(RouteSession& route, ShardContext& context, subject::RouteKey key);
   RouteInterest(const RouteInterest&) = delete;
@@ -63,6 +64,8 @@ class RouteInterest {
   void OnOperation(const proto::RouteOp& op);
   /// False: it is an INFO of another kind.
   bool TakeCheck(std::string_view info);
+  /// False: it is a +OK of another kind.
+  bool TakeGroupsLine(std::string_view argument);
   /// Resends interest that the peer's exports used to block: the peer does not recheck it.
   void OnPeerPermissions(proto::SubjectLists exports);
 
@@ -78,11 +81,17 @@ class RouteInterest {
 
   /// Before Export(), if the next binary takes no links: the peer must forget those that are left.
   [[gnu::cold]] void WithdrawDownlinks();
+  /// The same if it does not keep the groups of accounts apart.
+  [[gnu::cold]] void PutGroupsTogether();
   [[gnu::cold]] void Export(handover::Writer& out) const;
   /// Instead of Join(). REQUIRES: the route has its peer's name.
   [[gnu::cold]] void Import(handover::Reader& in);
+  /// When the board has been imported too.
+  [[gnu::cold]] void FinishImport();
 
  private:
+  void WriteLine(const Line& told) override;
+  void ForEachTold(absl::FunctionRef<void(const Line&)> each) override;
   void Write(const Announcement& announcement);
   void SetRank();
   void Replay();

@@ -1,10 +1,12 @@
 #include "session/interest/shadows.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "delivery/delivery.h"
 #include "session/interest/local_interest.h"
+#include "subject/group_name.h"
 
 namespace martlet::session {
 
@@ -41,8 +43,10 @@ void Shadows::Update(Subscription& owner, const accounts::Routing* routing) {
 
 Subscription* Shadows::Add(Subscription& owner, const accounts::Link& link) {
   Subscription* const shadow = Subscription::CreateShadow(owner, link);
+  const std::string queue = subject::ImportedGroup(subject::ExactGroup(owner.filter->queue()),
+                                                   context_.accounts[owner.filter->account()].name);
   context_.index.Add(context_.shard, link.exporter(), link.RemoteFilter(owner.filter->text()),
-                     owner.filter->queue(), *shadow);
+                     queue, *shadow);
   if (shadow->filter->members(context_.shard) >= Interconnect::kCrowd) {
     context_.outbox.interconnect().MarkCrowded(context_.shard);
   }

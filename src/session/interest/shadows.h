@@ -14,6 +14,7 @@ namespace martlet::session {
 /// Gives a subscription a shadow for each imported stream that it overlaps. A shadow is ordinary
 /// interest in the exporter's account. So a publisher finds it with its one match, an import that
 /// nobody subscribes to costs nothing, and other servers learn what nats-server would tell them.
+/// A shadow's queue group has a name of its own for each importer; see subject/group_name.h.
 ///
 /// Ownership: owns the shadows.
 /// Thread:    its shard's.

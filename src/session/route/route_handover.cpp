@@ -18,6 +18,7 @@ bool RouteHandover::CanStay(const RouteSession& route) {
 }
 
 void RouteHandover::Export(RouteSession& route, handover::Writer& out) {
+  if (!route.context().exports_groups_apart) route.interest_.PutGroupsTogether();
   {
     const handover::Writer::Group identity(out);
     out.Number(route.id_);

@@ -98,7 +98,8 @@ void RouteSession::Execute(const RouteOp& op) {
     case RouteOpKind::kPing:
       return AnswerPing();
     case RouteOpKind::kOk:
-      return OnFlushRequest();
+      if (!interest_.TakeGroupsLine(op.argument)) OnFlushRequest();
+      return;
     case RouteOpKind::kPong:
       return OnPong();
     case RouteOpKind::kErr:

@@ -58,6 +58,7 @@ struct RouteRole {
   bool leaf_origins = false;        // the peer takes LS+ and LMSG
   bool leaf_unsub_origins = false;  // both sides name the origin in LS-
   std::string peer_id = {};
+  bool groups_apart = false;  // see GroupAnnouncer
 };
 
 /// One connection to another server of the cluster.

@@ -51,10 +51,10 @@ class Division {
     }
     for (const subject::Filter* filter : group.leaves) {
       const bool is_own = PeerOf(*filter).holder != leaf::Holder::kRoutedLink;
-      if (pick && is_own && filter->route() == pick->route) return AddLink(*filter, group.queue);
+      if (pick && is_own && filter->route() == pick->route) return AddLink(*filter, group.told);
     }
     if (!IsRouted(source_.origin)) {
-      if (pick) AddPeer(pick->route, true, group.queue);
+      if (pick) AddPeer(pick->route, true, group.told);
     } else if (!traced_->is_probe) {
       // Its members have left. A third server has had its own copy, and sends no second event.
       queues.PassOn(group, match, Untraced(message_).view(), source_);
@@ -112,9 +112,10 @@ TraceParts DivideTrace(const subject::MatchResult& match, std::optional<std::str
   }
   // A name that is repeated must not become a mark on a route, nor multiply the message.
   std::vector<bool> is_served(match.groups.size());
-  for (std::string_view name; !(name = proto::TakeQueue(*queues)).empty();) {
-    const subject::MatchResult::Group* const group = match.FindGroup(name);
-    if (group == nullptr) continue;
+  std::vector<const subject::MatchResult::Group*> named;
+  for (std::string_view name; !(name = proto::TakeQueue(*queues)).empty();)
+    context.delivery->queues().AddNamed(match, name, traced->message.view(), traced->source, named);
+  for (const subject::MatchResult::Group* const group : named) {
     const auto place = static_cast<size_t>(group - match.groups.data());
     if (!is_served[place]) division.AddGroup(*group, match);
     is_served[place] = true;

@@ -76,7 +76,8 @@ struct Routes::Performer {
                     .traces = wish.traces,
                     .leaf_origins = wish.leaf_origins,
                     .leaf_unsub_origins = wish.leaf_unsub_origins,
-                    .peer_id = std::move(wish.peer_id)});
+                    .peer_id = std::move(wish.peer_id),
+                    .groups_apart = wish.groups_apart});
   }
   void operator()(cluster::Reassign& wish) const {
     route.interest().OnPeerPermissions(std::move(wish.exports));

@@ -113,13 +113,11 @@ bool StreamInterest::IsWanted(subject::AccountId account, std::string_view subje
       return std::any_of(match.plain.begin(), match.plain.end(), is_client) ||
              any_exact(match.remote) || any_exact_leaf(match.leaves) || !match.imports.empty();
     }
-    case jetstream::Audience::kGroup: {
-      const auto* const found = match.FindGroup(group);
-      return found != nullptr &&
-             (any_exact(found->filters) || any_exact(found->remote) ||
-              any_exact_leaf(found->leaves)) &&
-             is_open(*found);
-    }
+    case jetstream::Audience::kGroup:
+      return std::ranges::any_of(match.GroupsNamed(group), [&](const auto& one) {
+        return (any_exact(one.filters) || any_exact(one.remote) || any_exact_leaf(one.leaves)) &&
+               is_open(one);
+      });
   }
   return false;
 }

@@ -110,6 +110,21 @@ def test_an_import_of_everything_does_not_join_the_sessions_of_two_accounts(brok
     own.ping()
 
 
+@pytest.mark.parametrize("qos", [0, 1])
+def test_a_shared_subscription_belongs_to_its_account(broker, device, qos):
+    importer = 'jetstream: enabled, imports: [{stream: {account: A, subject: "t"}}]'
+    one = broker(top=accounts(A='jetstream: enabled, exports: [{stream: "t"}]', B=importer, C=importer))
+    readers = [device(one, "r", version=5, **login(name)) for name in "abc"]
+    for reader in readers:
+        reader.subscribe("$share/g/t", qos)
+    writer, bodies = device(one, "w", **login("a")), [b"%d" % number for number in range(20)]
+    for body in bodies:
+        writer.publish("t", body, qos)
+    for reader in readers:
+        assert reader.payloads(20) == bodies
+        assert not reader.received(writer)
+
+
 def test_limits_on_subscriptions(broker, device):
     one = broker(top="max_subscriptions: 3, max_payload: 4000")
     own = device(one, "d", version=5)

@@ -6,6 +6,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
   release_programs = {
     'single-server': ['test_release_changes.py', 'single_server'],
     'clients': ['test_release_clients.py', has_replication ? 'test' : 'single_server'],
+    'groups': ['test_release_groups.py', 'test'],
     'logins': ['test_release_logins.py', 'test'],
     'old-blocks': ['test_release_old_blocks.py', 'test'],
     'mqtt': ['test_release_mqtt.py', 'test'],

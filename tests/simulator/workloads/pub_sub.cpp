@@ -116,7 +116,7 @@ class PubSub {
                                       {"app", {"events.a", "events.*", "*.secret"}, "workers"},
                                       {"limited", {"events.*"}},
                                       {"importer", {"app.events.*"}},
-                                      {"importer", {"app.events.*"}, "readers"},
+                                      {"importer", {"app.events.*"}, "workers"},
                                       {"stranger", {">"}}};
 };
 

@@ -58,7 +58,7 @@ TEST(Handshake, DialsAPlainPeer) {
             "\"compression\":\"off\",\"lnoc\":true,\"lnocu\":true,\"ln\":true,"
             "\"martlet_checks\":1,\"martlet_configured\":true,"
             "\"martlet_store\":\"absent\",\"martlet_version\":\"" +
-                std::string(kVersion) + "\"} \r\n");
+                std::string(kVersion) + "\",\"martlet_groups\":true} \r\n");
   b.Hear(1, InfoOf("B", R"("compression":"off")"));
   EXPECT_EQ(b.TakeActions(),
             (Lines{"#1 register ID_B all", "clients 127.0.0.1:21001 127.0.0.1:21002"}));

@@ -1,6 +1,7 @@
 # Tests of src/subject; sources by hand, in alphabetical order.
 test('subject', executable('subject_test',
   ['filter_tree_test.cpp',
+   'group_name_test.cpp',
    'match_cache_test.cpp',
    'node_pool_test.cpp',
    'reclaim_test.cpp',

@@ -37,11 +37,13 @@ def test_what_an_importer_does_not_take_crosses_the_link_once_and_in_order(nodes
                         extra_users=f'{{user: member, password: p, permissions: {{subscribe: {{deny: [{denied}]}}}}}}')
 
     hub = nodes.hub(top=config("their.job.x" if obstacle == "denied" else ""), flags=["--shards", "3"])
-    far = User(nodes.leaf(hub, user="a").wait_for_links())
-    far.subscribe("job.x", "member", "q").subscribe("job.x", "plain").subscribe("end", "end")
-    marker = User(hub, "a")
+    # Only the exporter gets a request. Other messages go on to the importer's own member behind the link.
+    account, subject = ("a", "job.x") if obstacle == "request" else ("b", "their.job.x")
+    far = User(nodes.leaf(hub, user=account).wait_for_links())
+    far.subscribe(subject, "member", "q").subscribe(subject, "plain").subscribe("end", "end")
+    marker = User(hub, account)
     wait_for_path(marker, "end", far)
-    publisher = User(hub, "c") if obstacle == "request" else marker
+    publisher = User(hub, "c" if obstacle == "request" else "a")
     members = [User(hub, "member") for _ in range(3)]
     for member in members:
         member.send(b"SUB their.job.* q 1\r\n" + (b"UNSUB 1 5\r\n" if obstacle == "limit" else b""))
