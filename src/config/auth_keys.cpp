@@ -37,7 +37,6 @@ void UnknownSubjectPermission(const Entry& entry, const std::vector<std::string_
 
 template <bool kQueues>
 void ReadAllow(const Entry& entry, SubjectPermission& out) {
-  // An empty list allows everything, as in the reference.
   auto subjects = ReadSubjects(entry, kQueues);
   if (subjects && !subjects->empty()) out.allow = *std::move(subjects);
 }

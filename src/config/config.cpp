@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "config/empty_values.h"
 #include "config/keys.h"
 #include "config/leaf_rules.h"
 #include "config/reading.h"
@@ -61,6 +62,7 @@ absl::StatusOr<ReadResult> ReadConfig(const std::string& path, Environment& envi
   }
   FindSystemAccount(result.values, reading);
   ReadBlock<Config>(ServerKeys(), result.values, result.config, reading);
+  RefuseAccountsWithoutUsers(reading);
   CheckCallout(reading);
   CheckTuning(result.values, reading);
   Config& config = result.config;

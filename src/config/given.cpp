@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "config/empty_values.h"
 #include "config/keys.h"
 #include "config/leaf_rules.h"
 #include "config/operator_claims.h"
@@ -95,6 +96,7 @@ std::string FinishGivenOperators(Config& config) {
 }  // namespace
 
 std::string FinishGiven(Config& config) {
+  if (std::string empty = CheckEmptyOptions(config.options); !empty.empty()) return empty;
   config.no_system_account = config.options.system_account.empty();
   if (config.options.gateway.tls.enabled) config.options.gateway.tls.verify = true;
   if (config.options.gateway.auth_timeout.count() <= 0) {

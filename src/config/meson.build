@@ -9,6 +9,7 @@ config_sources = files(
   'credentials.cpp',
   'cursor.cpp',
   'digest.cpp',
+  'empty_values.cpp',
   'gateway_keys.cpp',
   'gateway_rules.cpp',
   'jetstream_keys.cpp',

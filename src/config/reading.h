@@ -28,6 +28,14 @@ struct Reading {
   Problems& problems;
   Environment& environment;
   Config& config;
+
+  /// A key that is being read.
+  struct Step {
+    std::string_view name;  // the preferred one
+    const Map* block;       // in which it stands
+  };
+  std::vector<Step> path = {};  // from the top level inwards
+  std::vector<Location> accounts_without_users = {};
 };
 
 /// One `key: value` to be read.
@@ -164,6 +172,10 @@ std::vector<std::string_view> NamesOf(std::span<const Key<Block>> keys) {
 using UnknownKey = void (*)(const Entry&, const std::vector<std::string_view>& known);
 void UnknownField(const Entry& entry, const std::vector<std::string_view>& known);
 
+/// Reports an error if the entry must not be empty and is: see empty_values.h.
+/// REQUIRES: the reading's path ends with this entry.
+void RefuseIfEmpty(const Entry& entry);
+
 /// Reads every entry of a map according to the table.
 template <class Block>
 void ReadBlock(std::type_identity_t<std::span<const Key<Block>>> keys, const Map& map, Block& block,
@@ -171,7 +183,10 @@ void ReadBlock(std::type_identity_t<std::span<const Key<Block>>> keys, const Map
   for (const Map::Entry& pair : map.entries()) {
     const Entry entry{pair.key, pair.value, reading};
     if (const Key<Block>* key = FindKey<Block>(keys, pair.key)) {
+      reading.path.push_back({key->names[0], &map});
+      RefuseIfEmpty(entry);
       key->read(entry, block);
+      reading.path.pop_back();
       if (key->reload == kNoEffect) entry.Ignored();
     } else if (!pair.value.used_as_variable) {
       unknown(entry, NamesOf<Block>(keys));

@@ -75,10 +75,16 @@ Options Invocation::Over(Options options) const { return Finish(SetOver(std::mov
 
 std::string Invocation::Words() const {
   std::string words;
-  for (const Given& given : given_) {
-    words.append("-").append(Flags()[given.flag].names[0]).append("=").append(given.value) += '\0';
-  }
+  for (const auto& [name, value] : Values())
+    words.append("-").append(name).append("=").append(value) += '\0';
   return words;
+}
+
+std::vector<std::pair<std::string_view, std::string_view>> Invocation::Values() const {
+  std::vector<std::pair<std::string_view, std::string_view>> values;
+  values.reserve(given_.size());
+  for (const Given& given : given_) values.emplace_back(Flags()[given.flag].names[0], given.value);
+  return values;
 }
 
 std::string Invocation::Problem(const Options& options) const {

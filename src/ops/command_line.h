@@ -4,6 +4,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -39,6 +40,8 @@ class Invocation {
   Options options() const { return Over({}); }
   /// The flags as words of a command line, each followed by a NUL. This contains secrets.
   std::string Words() const;
+  /// The first name and the value of each flag that was given.
+  std::vector<std::pair<std::string_view, std::string_view>> Values() const;
 
  private:
   friend class FlagReader;

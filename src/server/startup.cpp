@@ -5,6 +5,7 @@
 #include "base/cpu_quota.h"
 #include "base/cpus.h"
 #include "config/adjustments.h"
+#include "config/empty_values.h"
 #include "config/plan.h"
 #include "config/validate.h"
 #include "host/cpu_plan.h"
@@ -101,6 +102,10 @@ std::variant<Start, ExitNow> Prepare(std::span<const std::string_view> arguments
     ExitNow exit = sent.ok() ? ExitNow{} : Refuse(std::string(sent.message()));
     exit.out = std::move(reports);
     return exit;
+  }
+  for (const auto& [name, value] : invocation.Values()) {
+    if (const std::string wrong = config::CheckEmptyFlag(name, value); !wrong.empty())
+      return Refuse(wrong);
   }
   if (invocation.check_config) return CheckFiles(invocation, environment);
   if (!invocation.test_reload.empty()) {

@@ -36,8 +36,10 @@ Start ReadStart(handover::Reader& record) {
                                                 program.arguments.end());
   std::variant<Start, ops::ExitNow> prepared = Prepare(arguments, environment, /*is_running=*/true);
   if (const auto* exit = std::get_if<ops::ExitNow>(&prepared))
-    Successor::GiveUp("the running configuration is refused: " +
-                      std::string(base::Trim(exit->err)));
+    Successor::GiveUp(
+        "the running configuration is refused; correct the file and reload first, or restart with "
+        "other flags: " +
+        std::string(base::Trim(exit->err)));
   Start start = std::get<Start>(std::move(prepared));
   start.program = std::move(program);
   start.files = files;  // with the certificates

@@ -132,7 +132,6 @@ leafnodes { remotes = [] }
 gateway {}
 websocket { no_tls: true }
 mqtt {}
-operators = []
 resolver: MEMORY
 ocsp: false
 proxy_protocol: false

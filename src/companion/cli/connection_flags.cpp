@@ -5,9 +5,22 @@
 
 #include <martlet/version.h>
 
+#include "base/ascii.h"
 #include "companion/cli/text.h"
 
 namespace martlet::cli {
+namespace {
+
+// An empty value would count as not given: the command would go on without that login, or without
+// TLS.
+CLI::Validator NotBlank() {
+  return {[](const std::string& value) -> std::string {
+            return base::Trim(value).empty() ? "it is empty: give a value, or remove the flag" : "";
+          },
+          ""};
+}
+
+}  // namespace
 
 absl::StatusOr<std::vector<client::Target>> ConnectionFlags::Targets() const {
   std::vector<client::Target> targets;
@@ -52,6 +65,7 @@ CLI::Option* AddSourceFlags(CLI::App& command, ConnectionFlags& source, const st
   const auto file = [&](const std::string& name, std::string& value) {
     command.add_option("--from-" + name, value, "As --" + name + ", for the source")
         ->type_name("FILE")
+        ->check(NotBlank())
         ->needs(from);
   };
   file("creds", source.creds);
@@ -95,15 +109,21 @@ void AddConnectionFlags(CLI::App& app, ConnectionFlags& flags) {
     return option;
   };
   text("-s,--server", flags.servers, "URL", "NATS_URL", "Server URLs, separated by commas");
-  text("--user", flags.user, "USER", "NATS_USER", "User name, or a token if there is no password");
-  text("--password", flags.password, "PASSWORD", "NATS_PASSWORD", "Password");
-  text("--token", flags.token, "TOKEN", "NATS_TOKEN", "Token");
-  text("--creds", flags.creds, "FILE", "NATS_CREDS", "File with the user's JWT and seed");
-  text("--nkey", flags.nkey, "FILE", "NATS_NKEY", "File with the seed of the user's nkey");
-  text("--tlscert", flags.tls_cert, "FILE", "NATS_CERT", "TLS certificate of this client");
-  text("--tlskey", flags.tls_key, "FILE", "NATS_KEY", "Private key of that certificate");
+  text("--user", flags.user, "USER", "NATS_USER", "User name, or a token if there is no password")
+      ->check(NotBlank());
+  text("--password", flags.password, "PASSWORD", "NATS_PASSWORD", "Password")->check(NotBlank());
+  text("--token", flags.token, "TOKEN", "NATS_TOKEN", "Token")->check(NotBlank());
+  text("--creds", flags.creds, "FILE", "NATS_CREDS", "File with the user's JWT and seed")
+      ->check(NotBlank());
+  text("--nkey", flags.nkey, "FILE", "NATS_NKEY", "File with the seed of the user's nkey")
+      ->check(NotBlank());
+  text("--tlscert", flags.tls_cert, "FILE", "NATS_CERT", "TLS certificate of this client")
+      ->check(NotBlank());
+  text("--tlskey", flags.tls_key, "FILE", "NATS_KEY", "Private key of that certificate")
+      ->check(NotBlank());
   text("--tlsca", flags.tls_ca, "FILE", "NATS_CA",
-       "Trusted TLS authorities, instead of the system's");
+       "Trusted TLS authorities, instead of the system's")
+      ->check(NotBlank());
   app.add_flag("--tlsfirst", flags.tls_first,
                "Start the TLS handshake before the server sends INFO")
       ->group("Connection");

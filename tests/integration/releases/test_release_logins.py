@@ -1,7 +1,9 @@
 """Logins that the earlier release has accepted, after an upgrade in place."""
-from harness import free_port
+import pytest
+
+from harness import Client, free_port
 from test_secret_rotation import config, reload, route_ids, wait_for_listed_routes, wait_for_traffic
-from upgrades import upgrade
+from upgrades import refusal, upgrade
 
 
 def test_its_routes_outlast_a_new_password(server, builds, backend):
@@ -17,3 +19,22 @@ def test_its_routes_outlast_a_new_password(server, builds, backend):
         reload(one, config("mesh", "password", 1, ports, index, "localhost"))
         wait_for_traffic(servers)
     assert [route_ids(one) for one in servers] == before
+
+
+@pytest.mark.parametrize("text, key", [('authorization {token: ""}', "token"),
+                                       ('jetstream {store_dir: "{dir}/js", key: ""}', "key")])
+def test_an_empty_secret_stops_the_upgrade_before_it_begins(server, builds, text, key):
+    try:
+        one = server(command=[builds.other], own_binary=True, config=text)
+    except RuntimeError as error:
+        assert f'"{key}" is empty' in str(error)
+        pytest.skip("the earlier release refuses it too")
+    one.install(builds.current)
+    with Client(one.port) as client:
+        for action in ("upgrade_check", "upgrade"):
+            said = refusal(one, action)
+            assert f'"{key}" is empty' in said and "reload" in said
+        assert not one.runs_installed_binary()
+        one.reload(text.replace(f'{key}: ""', ""))
+        upgrade(one)
+        client.ping()

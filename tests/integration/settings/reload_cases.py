@@ -174,7 +174,7 @@ CASES = {
     "users": {
         "user": ("a", "b", p.logins, "password: pw"),
         "password": ("pw", "other", p.logins, "user: a"),
-        "nkey": ('"", user: a', USER_KEY, p.info("nonce")),
+        "nkey": (Key("user").public, USER_KEY, p.published),
         "permissions": (None, "{publish: b}", LONG_PUB, "user: a, password: pw"),
         "allowed_connection_types": (None, "WEBSOCKET", p.logins, "user: a, password: pw"),
         "proxy_required": (None, True, p.logins, "user: a, password: pw"),

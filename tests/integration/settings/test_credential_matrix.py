@@ -19,7 +19,6 @@ FLAGS = {
 FILES = {
     "empty": "",
     "timeout": "authorization {timeout: 30}",
-    "no-users": "authorization {users: []}",
     "user": "authorization {user: file, password: pw}",
     "token": "authorization {token: file}",
     "password": "authorization {password: pw}",
@@ -31,7 +30,7 @@ FILES = {
     "empty-sys": "accounts {$SYS {}}",
     "closed-sys": SYS + "\nauthorization {}",
 }
-OPEN_FILES = {"empty", "timeout", "no-users", "guest", "sys", "renamed-sys", "empty-sys"}
+OPEN_FILES = {"empty", "timeout", "guest", "sys", "renamed-sys", "empty-sys"}
 OWN = {
     "none": "",
     "user": "authorization {user: own, password: pw}",

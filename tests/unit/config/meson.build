@@ -1,6 +1,7 @@
 # Tests of src/config; sources by hand, in alphabetical order.
 test('config', executable('config_test',
   ['config_test.cpp',
+   'empty_values_test.cpp',
    'gateway_keys_test.cpp',
    'leaf_keys_test.cpp',
    'lexer_test.cpp',
