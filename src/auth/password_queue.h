@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -19,17 +21,27 @@ namespace martlet::auth {
 /// One comparison keeps a processor busy for a tenth of a second, and strangers can ask for as many
 /// as they like. So
 /// - an address that asks for many waits longer than others: addresses take turns;
-/// - nothing is compared for a client that has stopped waiting;
+/// - nothing is compared for a connection that has stopped waiting;
 /// - a password that was right once is right at once when it comes again: after a restart of the
-///   server all clients come back together, and many of them are the same user.
+///   server all clients come back together, many of them are the same user, and those that give up
+///   during their comparison dial again.
 ///
-/// Bound:  one question for each client that waits, and kRememberedMax passwords.
+/// The wait has no time limit, because it is not the connection's fault. It ends after one turn of
+/// all addresses for each earlier question of its own address.
+///
+/// Bound:  one question for each connection, as many again of closed ones, and kRememberedMax
+///         passwords. An address that sends a wrong password keeps only its first `crowd_max`
+///         questions, or it could occupy all connections of the server for hours.
 /// Thread: one. Pure.
 class PasswordQueue {
  public:
   static constexpr size_t kRememberedMax = 65536;
 
-  /// The connection of a client that waits for the answer.
+  /// The asker keeps it for as long as it wants the answer, and may drop it on any thread.
+  using Ticket = std::shared_ptr<const char>;
+  static Ticket NewTicket() { return std::make_shared<const char>(); }
+
+  /// The connection that waits for the answer.
   struct Asker {
     uint64_t client = 0;
     uint64_t check = 0;  // its number for this question
@@ -38,8 +50,9 @@ class PasswordQueue {
   struct Question {
     std::string password;
     std::string hash;
-    std::string address;       // of the client, without the port
-    uint64_t patience_ms = 0;  // how long it waits
+    std::string alternate_hash;  // empty: none
+    std::string address;         // of the peer, without the port
+    Ticket::weak_type ticket;
     Asker asker;
   };
   /// A comparison to be made.
@@ -47,33 +60,61 @@ class PasswordQueue {
     std::string key;
     std::string password;
     std::string hash;
+    std::string alternate_hash;
+  };
+  enum class Outcome : uint8_t {
+    kWrong,
+    kRight,
+    kCrowdedOut,  // it was not compared: see Bound
+  };
+  struct Answer {
+    Asker asker;
+    Outcome outcome = Outcome::kWrong;
   };
 
-  PasswordQueue();
+  explicit PasswordQueue(size_t crowd_max);
 
   /// Returns true if the password is known to be right. Otherwise the answer comes with Finish().
-  bool Ask(Question question, uint64_t now_ms);
+  bool Ask(Question question);
   /// Takes the next comparison out of the queue. Returns nothing if none is wanted any more.
-  std::optional<Comparison> Next(uint64_t now_ms);
-  /// Ends a comparison. Returns all clients that wait for it.
-  std::vector<Asker> Finish(const std::string& key, bool right);
+  std::optional<Comparison> Next();
+  /// Ends a comparison. Returns the answers for all that wait for it, and for those crowded out.
+  std::vector<Answer> Finish(const std::string& key, bool right);
+
+  /// The questions that it holds.
+  size_t size() const { return waiters_.size(); }
 
  private:
+  using Number = uint64_t;  // of a question, in the order of arrival
+  struct Waiter {
+    std::string key;
+    std::string address;
+    Ticket::weak_type ticket;
+    Asker asker;
+  };
   struct Open {
-    std::string password;
-    std::string hash;
-    uint64_t until_ms = 0;
-    std::vector<Asker> askers;
+    Comparison comparison;
+    bool is_in_work = false;
+    std::set<Number> waiters;
   };
 
   /// A digest that reveals neither password nor hash.
   std::string KeyOf(const Question& question) const;
+  /// Forgets a question, and its comparison if nobody else waits for that.
+  Waiter Remove(Number number);
+  void RemoveAbandonedOf(const std::set<Number>& numbers);
+  void RemoveAbandoned();
 
+  const size_t crowd_max_;
   const std::string salt_;
   absl::flat_hash_set<std::string> right_;       // keys
   absl::flat_hash_map<std::string, Open> open_;  // by key; those that wait, and those in work
-  absl::flat_hash_map<std::string, std::deque<std::string>> waiting_;  // keys, by address
-  std::deque<std::string> turns_;                                      // addresses in waiting_
+  std::map<Number, Waiter> waiters_;
+  // By address, the questions whose comparison has not begun. A line may be empty until its turn.
+  absl::flat_hash_map<std::string, std::set<Number>> lines_;
+  std::deque<std::string> turns_;  // the addresses in lines_
+  Number last_number_ = 0;
+  size_t asks_until_sweep_ = 0;
 };
 
 }  // namespace martlet::auth

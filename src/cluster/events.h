@@ -204,7 +204,8 @@ struct Abandon {
   DialId dial = 0;
 };
 /// Check whether `hash` belongs to `password`. Because bcrypt is slow, this must run on another
-/// thread. Answered with a PasswordChecked that has the same `check`.
+/// thread. Answered with a PasswordChecked that has the same `check`, unless the link ends or gets
+/// another check first.
 struct CheckPassword {
   LinkId link = 0;
   uint64_t check = 0;

@@ -87,7 +87,7 @@ absl::Status ControlShard::Open(io::LoopOptions options, std::string* fallback_r
 
 void ControlShard::Open(std::unique_ptr<io::Loop> loop) {
   loop_ = std::move(loop);
-  passwords_ = std::make_unique<PasswordChecker>(*loop_, timers_, outbox_);
+  passwords_ = std::make_unique<PasswordChecker>(*loop_, outbox_);
   layer_tasks_ = std::make_unique<LayerTasks>(*loop_, outbox_, shared_.log);
   inquiries_ = std::make_unique<Inquiries>(shared_, *loop_, timers_, outbox_);
   inquiries_->ShowConfig(settings(), reloader_.digest());

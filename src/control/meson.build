@@ -32,6 +32,7 @@ control_sources = files(
   'peer/mesh_settings.cpp',
   'peer/resolver.cpp',
   'peer/route_sorter.cpp',
+  'peer/server_passwords.cpp',
   'reload/reload_effects.cpp',
   'reload/reloader.cpp',
   'reload/settings_rollout.cpp',
@@ -43,4 +44,5 @@ control_sources = files(
   'jobs/job_threads.cpp',
   'jobs/layer_tasks.cpp',
   'jobs/password_checker.cpp',
+  'jobs/password_threads.cpp',
   'jobs/stapler.cpp')

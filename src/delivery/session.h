@@ -23,6 +23,11 @@ class Transport {
   virtual int descriptor() const { return -1; }
   /// A number that changes when the peer takes bytes. It may cost a system call.
   virtual uint64_t PeerProgress() const { return 0; }
+  /// Whether the peer has closed its side, which a paused session does not learn from its input. It
+  /// may cost a system call.
+  virtual bool HasPeerClosed() const { return false; }
+  /// How often a session asks that, while its login waits for this server.
+  static constexpr uint64_t kPeerCheckMs = 250;
 
  protected:
   ~Transport() = default;

@@ -93,6 +93,8 @@ void Handshake::OnConnect(Link& link, const cluster::ConnectCame& event) {
   link.tls = event.tls;
   core_.deadlines.Set(link.id, core_.now_ms + kAfterConnectMs);
   if (login_.Check(link)) OnLoggedIn(link);
+  // The wait for the comparison of a hash is this server's.
+  if (link.check != 0) core_.deadlines.Clear(link.id);
 }
 
 void Handshake::OnChecked(const cluster::PasswordChecked& event) {
@@ -102,6 +104,7 @@ void Handshake::OnChecked(const cluster::PasswordChecked& event) {
 void Handshake::OnLoggedIn(Link& link) {
   if (link.phase != Link::Phase::kAwaitsVerdict || !IsWelcome(link)) return;
   link.phase = Link::Phase::kAwaitsInfo;
+  core_.deadlines.Set(link.id, core_.now_ms + kAfterConnectMs);
   core_.Tell(link, cluster::Proceed{link.id});
 }
 

@@ -8,12 +8,6 @@
 #include "cluster/certificate_login.h"
 
 namespace martlet::gateway {
-namespace {
-
-// A check stays in the queue of its thread after its link has closed.
-constexpr size_t kOpenChecksMax = 1024;
-
-}  // namespace
 
 bool Login::Check(Link& link) {
   const GatewayOptions& options = core_.options();
@@ -29,12 +23,6 @@ bool Login::Check(Link& link) {
   if (!is_user_right) return Decide(link, false);
   if (known_password_ && base::SameSecret(link.password, *known_password_))
     return Decide(link, true);
-  if (open_checks_ >= kOpenChecksMax) {
-    core_.Refuse(link, "Too many logins of gateways wait for their check", "Authentication Timeout",
-                 proto::CloseReason::kAuthenticationTimeout);
-    return false;
-  }
-  ++open_checks_;
   link.check = ++last_check_;
   core_.Do(cluster::CheckPassword{.link = link.id,
                                   .check = link.check,
@@ -45,7 +33,6 @@ bool Login::Check(Link& link) {
 }
 
 Link* Login::OnChecked(const cluster::PasswordChecked& event) {
-  if (open_checks_ > 0) --open_checks_;
   Link* const link = core_.FindOpen(event.link);
   // A reload may have brought another password since.
   if (link == nullptr || link->check == 0 || link->check != event.check) return nullptr;

@@ -1,7 +1,6 @@
 // The login of an inbound link, and the one that an outbound link presents.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,7 +31,6 @@ class Login {
 
   Core& core_;
   uint64_t last_check_ = 0;
-  size_t open_checks_ = 0;
   // It has matched the hash. Hundreds of servers may come at once, all with the same one.
   std::optional<std::string> known_password_;
 };

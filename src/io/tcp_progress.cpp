@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <linux/tcp.h>  // glibc's structure ends before tcpi_bytes_acked
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 namespace martlet::io {
@@ -19,6 +20,11 @@ uint64_t ReceivedBytes(int fd) {
   tcp_info info = {};
   socklen_t size = sizeof info;
   return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_bytes_received : 0;
+}
+
+bool HasPeerClosed(int fd) {
+  pollfd watched = {.fd = fd, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&watched, 1, 0) > 0 && (watched.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
 TcpBacklog BacklogOf(int fd) {

@@ -15,6 +15,10 @@ uint64_t AcknowledgedBytes(int fd);
 /// Bytes that have arrived since the connection began, read or not; 0 if the kernel does not say.
 uint64_t ReceivedBytes(int fd);
 
+/// Whether the peer has closed or reset the connection, even if input is unread. Also for Unix
+/// sockets.
+bool HasPeerClosed(int fd);
+
 struct TcpBacklog {
   enum class Limit : uint8_t { kUnknown, kPeer, kNetwork };
 

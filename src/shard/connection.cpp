@@ -348,6 +348,8 @@ uint64_t Connection::PeerProgress() const {
   return is_unix_ ? base::UnreadByPeer(fd_.get()) : io::AcknowledgedBytes(fd_.get());
 }
 
+bool Connection::HasPeerClosed() const { return input_end_ || io::HasPeerClosed(fd_.get()); }
+
 // The socket has taken nothing, but its peer has: the kernel held enough for it.
 bool Connection::PeerWentOn() {
   const uint64_t before = std::exchange(peer_progress_, PeerProgress());

@@ -181,6 +181,7 @@ class Connection : public delivery::Transport {
   void OnSend(const io::Completion& done);
   void OnTimer();
   uint64_t PeerProgress() const final;
+  bool HasPeerClosed() const final;
   bool PeerWentOn();
 
   void CloseOnExec();

@@ -6,20 +6,11 @@
 #include <utility>
 #include <variant>
 
-#include "auth/bcrypt.h"
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "base/net_address.h"
 
 namespace martlet::control {
-
-cluster::PasswordChecked CheckServerPassword(const cluster::CheckPassword& question) {
-  return {.link = question.link,
-          .check = question.check,
-          .right = auth::MatchesBcrypt(question.password, question.hash) ||
-                   (!question.alternate_hash.empty() &&
-                    auth::MatchesBcrypt(question.password, question.alternate_hash))};
-}
 
 ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel& timers,
                          delivery::ShardOutbox& outbox, base::UniqueFd listen_fd,
@@ -40,7 +31,6 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                   .connected = [this](const cluster::Connect& action,
                                       base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
-      passwords_("passwords", CheckServerPassword),
       links_(shared.placement.open_shards()),
       sorter_(timers, {.route = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
                        .raft = [this](base::UniqueFd fd,
@@ -246,7 +236,10 @@ struct ClusterPort::Performer {
   ClusterPort& port;
 
   void operator()(cluster::Resolve& action) const { port.connector_.Resolve(std::move(action)); }
-  void operator()(cluster::CheckPassword& action) const { port.passwords_.Ask(std::move(action)); }
+  void operator()(cluster::CheckPassword& action) const {
+    if (const auto known = port.passwords_.Ask(std::move(action), port.links_))
+      port.mesh_.OnEvent(*known, port.timers_.now(), port.actions_);
+  }
   void operator()(cluster::Connect& action) const { port.connector_.Connect(action); }
   void operator()(cluster::Abandon& action) const { port.connector_.Abandon(action.dial); }
   void operator()(cluster::RefuseRoutes& action) const { port.RefuseFor(action.for_ms); }

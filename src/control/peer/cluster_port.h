@@ -9,10 +9,10 @@
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
 #include "cluster/mesh.h"
-#include "control/jobs/worker.h"
 #include "control/peer/connector.h"
 #include "control/peer/links.h"
 #include "control/peer/route_sorter.h"
+#include "control/peer/server_passwords.h"
 #include "delivery/shard_outbox.h"
 #include "handover/fields.h"
 #include "io/loop.h"
@@ -21,9 +21,6 @@
 #include "shard/shard.h"
 
 namespace martlet::control {
-
-/// Slow: for a Worker.
-cluster::PasswordChecked CheckServerPassword(const cluster::CheckPassword& question);
 
 /// Accepts and opens routes, hands their sockets to the shards, and carries events and actions
 /// between the shards and the mesh.
@@ -115,7 +112,7 @@ class ClusterPort {
   std::function<void()> changed_;
   cluster::Mesh mesh_;
   Connector connector_;
-  Worker<cluster::CheckPassword, cluster::PasswordChecked> passwords_;
+  ServerPasswords passwords_;
   cluster::Mesh::Actions actions_;
   Links links_;
   bool stopping_ = false;

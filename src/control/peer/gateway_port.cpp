@@ -36,7 +36,6 @@ GatewayPort::GatewayPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                   .connected = [this](const cluster::Connect& action,
                                       base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
-      passwords_("passwords", CheckServerPassword),
       links_(shared.placement.open_shards()),
       acceptor_(kGatewayAcceptPauseMs,
                 {.accepted = [this](base::UniqueFd fd) { OnAccepted(std::move(fd)); },
@@ -215,7 +214,10 @@ struct GatewayPort::Performer {
   void operator()(cluster::Resolve& action) const { port.connector_.Resolve(std::move(action)); }
   void operator()(cluster::Connect& action) const { port.connector_.Connect(action); }
   void operator()(cluster::Abandon& action) const { port.connector_.Abandon(action.dial); }
-  void operator()(cluster::CheckPassword& action) const { port.passwords_.Ask(std::move(action)); }
+  void operator()(cluster::CheckPassword& action) const {
+    if (const auto known = port.passwords_.Ask(std::move(action), port.links_))
+      port.gateways_.OnEvent(*known, port.timers_.now(), port.actions_);
+  }
   void operator()(cluster::LogLine& line) const { port.Write(line); }
   void operator()(gateway::ToLink& to) const { port.Forward(to.link, std::move(to.action)); }
   void operator()(gateway::ToRoute& to) const { port.cluster_->Send(to.route, std::move(to.line)); }

@@ -9,10 +9,10 @@
 
 #include "base/timer_wheel.h"
 #include "base/unique_fd.h"
-#include "control/jobs/worker.h"
 #include "control/peer/cluster_port.h"
 #include "control/peer/connector.h"
 #include "control/peer/links.h"
+#include "control/peer/server_passwords.h"
 #include "delivery/shard_outbox.h"
 #include "gateway/gateways.h"
 #include "handover/fields.h"
@@ -100,7 +100,7 @@ class GatewayPort {
   gateway::Gateways gateways_;
   gateway::Actions actions_;
   Connector connector_;
-  Worker<cluster::CheckPassword, cluster::PasswordChecked> passwords_;
+  ServerPasswords passwords_;
   Links links_;
   bool stopping_ = false;
   bool suspended_ = false;

@@ -6,6 +6,7 @@
 
 #include <absl/container/flat_hash_map.h>
 
+#include "auth/password_queue.h"
 #include "cluster/events.h"
 #include "handover/fields.h"
 
@@ -19,6 +20,7 @@ class Links {
   struct Link {
     cluster::Endpoint remote;
     unsigned shard;
+    auth::PasswordQueue::Ticket ticket = nullptr;  // of the last check of its password
   };
 
   explicit Links(unsigned shards) : links_of_shard_(shards) {}
@@ -29,6 +31,11 @@ class Links {
   void Remove(cluster::LinkId link);
   /// Returns null for a link that has closed. Valid until the next change.
   const Link* Find(cluster::LinkId link) const;
+  /// Returns a ticket that lasts until the link's end or its next one. REQUIRES: the link was
+  /// added.
+  auth::PasswordQueue::Ticket RenewTicket(cluster::LinkId link) {
+    return links_.at(link).ticket = auth::PasswordQueue::NewTicket();
+  }
   size_t size() const { return links_.size(); }
   std::vector<cluster::LinkId> Ids() const;
 

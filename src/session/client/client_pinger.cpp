@@ -64,6 +64,8 @@ void ClientPinger::SendPing() {
 void ClientPinger::OnTimer() {
   const Options& options = client_.context().settings->options;
   const uint64_t interval = interval_ms();
+  // After a reload its password may be compared again, and until then its PONGs are not read.
+  if (client_.login() != nullptr && client_.login()->is_compared()) return Start();
   const LeafLink* const link = client_.leaf();
   if (client_.Logs(LogLevel::kDebug)) {
     client_.Log(LogLevel::kDebug, link == nullptr ? "Client Ping Timer" : "Leafnode Ping Timer");

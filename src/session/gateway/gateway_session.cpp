@@ -211,7 +211,11 @@ void GatewaySession::OnConnect(std::string_view text) {
   absl::StatusOr<proto::RouteConnect> connect = proto::ReadRouteConnect(text);
   if (!connect.ok())
     return Refuse(std::string(connect.status().message()), CloseReason::kProtocolViolation);
-  if (!is_registered_) Pause(Wait::kControl);
+  awaits_login_ = !is_registered_;
+  if (awaits_login_) {
+    Pause(Wait::kControl);
+    context().timers.Arm(ping_timer_, delivery::Transport::kPeerCheckMs);
+  }
   host_.Report(cluster::ConnectCame{id(), *std::move(connect), tls_});
 }
 
@@ -331,6 +335,11 @@ int GatewaySession::PingMax(const Options& options) {
 }
 
 void GatewaySession::OnPingTimer() {
+  if (!is_registered_) {  // pings begin with Register(); until then it looks whether the peer waits
+    if (!awaits_login_) return;
+    if (transport().HasPeerClosed()) return Close(CloseReason::kClientClosed);
+    return context().timers.Arm(ping_timer_, delivery::Transport::kPeerCheckMs);
+  }
   const Options& options = *context().options;
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Gateway Ping Timer");
   if (heartbeat_.IsStale(PingMax(options))) {

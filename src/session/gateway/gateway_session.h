@@ -65,7 +65,10 @@ class GatewaySession final : public delivery::GatewayRecipient {
   void Log(base::LogLevel level, std::string_view text) const override;
 
   // Requests from the control shard.
-  void Proceed() { GoOn(Wait::kControl); }
+  void Proceed() {
+    awaits_login_ = false;
+    GoOn(Wait::kControl);
+  }
   void Register(gateway::Register role);
   void SetStreamTerms(gateway::StreamTerms terms);
   /// `line` includes its CRLF.
@@ -156,6 +159,7 @@ class GatewaySession final : public delivery::GatewayRecipient {
   IncomingMoves incoming_moves_;
 
   bool connect_came_ = false;
+  bool awaits_login_ = false;  // the control shard has not answered its CONNECT yet
   bool is_registered_ = false;
   Heartbeat heartbeat_;
   AwaitedPongs awaited_pongs_;

@@ -99,6 +99,7 @@ ClientLogin::Answer ClientLogin::OnConnect(proto::ConnectInfo info) {
 
 ClientLogin::Answer ClientLogin::Judge() {
   if (is_lost_) return Answer::kMoved;
+  ticket_ = nullptr;
   if (jwt_ == nullptr) ++check_;  // the answer to an earlier check does not count any more
   const auth::Directory& directory = client_.listener().directory;
   credentials_.certificate = client_.identity().certificate();
@@ -228,16 +229,20 @@ ClientLogin::Answer ClientLogin::Accept(auth::UserPointer user) {
 
 void ClientLogin::AskForCheck(std::string_view password) {
   ShardContext& context = client_.context();
-  const uint64_t patience = client_.auth_timeout_ms();
-  if (!timer_.armed()) context.timers.Arm(timer_, patience);
+  // The client has done its part, so the timer now only looks whether it is still there. One that
+  // publishes behind its CONNECT and closes at once is heard, unless the queue is long.
+  constexpr uint64_t kHeardAfterCloseMs = 2000;
+  context.timers.Arm(timer_, kHeardAfterCloseMs);
+  ticket_ = auth::PasswordQueue::NewTicket();
   // Checks take turns by origin, and a local user is one, however many processes it starts.
   const base::PeerProcess* const process = client_.identity().process();
   auto* question = new auth::PasswordQueue::Question{
       .password = std::string(password),
       .hash = candidate_->options.password,
+      .alternate_hash = {},
       .address = process != nullptr ? "uid " + std::to_string(process->uid)
                                     : client_.identity().address().ip,
-      .patience_ms = patience,
+      .ticket = ticket_,
       .asker = {.client = client_.id(), .check = check_, .shard = context.shard}};
   context.outbox.SendPlain(context.outbox.interconnect().control(),
                            CheckPasswordRecord{RecordKind::kCheckPassword, question});
@@ -246,13 +251,26 @@ void ClientLogin::AskForCheck(std::string_view password) {
 std::optional<ClientLogin::Answer> ClientLogin::OnPasswordChecked(
     const PasswordCheckedRecord& record) {
   if (candidate_ == nullptr || record.check != check_) return std::nullopt;
-  if (record.right) return Accept(std::move(candidate_));
+  using Outcome = auth::PasswordQueue::Outcome;
+  ticket_ = nullptr;
   timer_.Disarm();
+  if (record.outcome == Outcome::kRight) return Accept(std::move(candidate_));
+  if (record.outcome == Outcome::kCrowdedOut) {
+    // Client libraries dial again after this error, but may give up after a violation.
+    client_.Log(base::LogLevel::kWarning,
+                "Too many logins wait from an address that sends wrong passwords");
+    client_.CloseForAuthenticationTimeout();
+    return std::nullopt;
+  }
   const auth::Verdict refusal = {.named = std::exchange(candidate_, nullptr)};
   return GoesToCallout(refusal) ? AskCallout(refusal) : Answer::kNo;
 }
 
 void ClientLogin::OnTimeout() {
+  if (is_compared()) {
+    if (client_.transport().HasPeerClosed()) return client_.Close(CloseReason::kClientClosed);
+    return client_.context().timers.Arm(timer_, delivery::Transport::kPeerCheckMs);
+  }
   // A reload may have let everybody in.
   if (awaited_ && !client_.is_leaf_link() && !client_.listener().directory.required()) return;
   client_.CloseForAuthenticationTimeout();

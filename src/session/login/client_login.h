@@ -36,7 +36,7 @@ struct CheckPasswordRecord {
 /// The answer.
 struct PasswordCheckedRecord {
   RecordKind kind = RecordKind::kPasswordChecked;
-  bool right = false;
+  auth::PasswordQueue::Outcome outcome = auth::PasswordQueue::Outcome::kWrong;
   uint64_t client = 0;
   uint64_t check = 0;
 };
@@ -55,7 +55,7 @@ struct JwtFacts {
 /// Only clients that must authenticate have one, and those that have sent credentials all the same:
 /// a reload may ask for these later.
 ///
-/// Ownership: owned by the session, which it notifies only of a timeout.
+/// Ownership: owned by the session, which it closes if its time is over or its peer has left.
 /// Thread:    its shard's.
 /// Source:    docs/internals/spec/client-protocol.md sections 8 and 9; reference processConnect.
 class ClientLogin : public delivery::Access {
@@ -95,6 +95,8 @@ class ClientLogin : public delivery::Access {
   Answer Judge();
   /// Returns nothing if the answer is of no interest any more.
   std::optional<Answer> OnPasswordChecked(const PasswordCheckedRecord& record);
+  /// Whether its password waits for the comparison with a hash.
+  bool is_compared() const { return ticket_ != nullptr; }
   /// After the answer kNo: whether the user has been deleted by a reload.
   bool user_is_gone() const { return user_is_gone_; }
   /// After the answer kNo: the reason.
@@ -155,8 +157,9 @@ class ClientLogin : public delivery::Access {
   ClientSeat seat_;
   AccountClients::Entry entry_;
   std::unique_ptr<JwtLogin> jwt_;
-  auth::UserPointer candidate_;  // whose password is being checked
-  uint64_t check_ = 0;           // the number of the last check or look-up
+  auth::UserPointer candidate_;         // whose password is being checked
+  auth::PasswordQueue::Ticket ticket_;  // for that check
+  uint64_t check_ = 0;                  // the number of the last check or look-up
   base::Timer timer_ = base::Timer::Bind<&ClientLogin::OnTimeout>(this);
 };
 

@@ -171,7 +171,8 @@ void RouteSession::OnConnect(std::string_view text) {
     return Close(CloseReason::kProtocolViolation);
   }
   if (solicited_) return;  // acceptors send none
-  if (!registered_) Pause(Wait::kControl);
+  awaits_login_ = !registered_;
+  if (awaits_login_) Pause(Wait::kControl);
   host_.OnRouteConnect(*std::move(connect));
 }
 
@@ -315,6 +316,10 @@ uint64_t RouteSession::PingIntervalMs() const {
 
 // Source: docs/internals/spec/route-protocol.md section 9; reference processPingTimer, for routes.
 void RouteSession::OnPingTimer() {
+  if (awaits_login_) {  // nothing is read meanwhile, so the silence is not the peer's
+    if (transport().HasPeerClosed()) return Close(CloseReason::kClientClosed);
+    return context().timers.Arm(ping_timer_, delivery::Transport::kPeerCheckMs);
+  }
   const Options& options = context().settings->options;
   const ClusterOptions& cluster = options.cluster;
   if (Logs(LogLevel::kDebug)) Log(LogLevel::kDebug, "Router Ping Timer");

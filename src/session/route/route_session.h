@@ -86,7 +86,10 @@ class RouteSession final : public delivery::RouteRecipient {
 
   // Requests from the control shard.
   void Send(std::string_view bytes, bool awaits_pong);
-  void Proceed() { GoOn(Wait::kControl); }
+  void Proceed() {
+    awaits_login_ = false;
+    GoOn(Wait::kControl);
+  }
   void CompressOutput(s2::Level level, bool automatic);
   void DecompressInput() { compressed_input_.Begin(input_.unread()); }
   void Register(RouteRole role);
@@ -182,6 +185,7 @@ class RouteSession final : public delivery::RouteRecipient {
   bool started_ = false;
   bool registered_ = false;
   bool connect_came_ = false;
+  bool awaits_login_ = false;  // the control shard has not answered its CONNECT yet
   bool reports_round_trip_ = false;
   bool peer_traces_ = false;
 

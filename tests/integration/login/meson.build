@@ -3,6 +3,8 @@ test('login', python3,
   args: pytest + files('test_callout.py', 'test_cookies.py', 'test_jwt_changes.py', 'test_jwt_login.py', 'test_kept_rights.py'),
   suite: 'integration')
 
+test('password-queue', python3, args: pytest + files('test_password_queue.py'), suite: 'integration')
+
 test('revocation', python3, args: pytest + files('test_revocation.py'), suite: 'integration')
 
 # The sanitizers take a sample of these matrices.

@@ -154,6 +154,16 @@ TEST(GatewayLogin, AHashIsCheckedElsewhereAndOnce) {
   EXPECT_EQ(script.checks.size(), 3U);
 }
 
+TEST(GatewayLogin, TheWaitForACheckIsNotThePeersTime) {
+  Script script(WithLogin("$2a$hash"));
+  const LinkId link = script.LogIn({.user = "u", .pass = "yes", .gateway = "B"});
+  script.Pass(600'000);
+  script.Give(cluster::PasswordChecked{link, script.checks.at(0).check, true});
+  EXPECT_TRUE(script.peers[link].may_go_on && !script.peers[link].closed);
+  script.Pass(30'000);
+  EXPECT_TRUE(script.peers[link].closed) << "its INFO is due";
+}
+
 TEST(GatewayLogin, AVerdictFromBeforeAReloadDoesNotCount) {
   Script script(WithLogin("$2a$old"));
   const LinkId link = script.LogIn({.user = "u", .pass = "old", .gateway = "B"});

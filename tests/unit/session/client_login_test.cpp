@@ -46,6 +46,8 @@ UserOptions Named(std::string name, std::string password, PermissionRules permis
 /// A server with users, and the control shard's part in checking passwords.
 class ClientLoginTest : public testing::Test {
  protected:
+  using Outcome = auth::PasswordQueue::Outcome;
+
   void Begin(const Options& options, unsigned shards = 1) {
     world_ = std::make_unique<World>(shards, options);
     control_ = std::make_unique<ShardOutbox>(interconnect(), interconnect().control());
@@ -57,15 +59,17 @@ class ClientLoginTest : public testing::Test {
     return client;
   }
   /// The answers to all questions that have come; returns how many there were.
-  size_t CheckPasswords(std::initializer_list<Client*> clients) {
+  size_t CheckPasswords(std::initializer_list<Client*> clients,
+                        std::optional<Outcome> outcome = {}) {
     for (unsigned shard = 0; shard < world_->shards(); ++shard) world_->Publish(shard);
     return control_->Drain(SIZE_MAX, [&](std::span<const char> record) {
       const std::unique_ptr<auth::PasswordQueue::Question> question(
           DecodePlain<CheckPasswordRecord>(record).question);
       for (Client* client : clients) {
         if (client->session.id() != question->asker.client) continue;
+        const bool right = auth::MatchesBcrypt(question->password, question->hash);
         client->session.OnPasswordChecked(
-            {.right = auth::MatchesBcrypt(question->password, question->hash),
+            {.outcome = outcome.value_or(right ? Outcome::kRight : Outcome::kWrong),
              .client = question->asker.client,
              .check = question->asker.check});
       }
@@ -160,12 +164,36 @@ TEST_F(ClientLoginTest, NothingIsSaidDuringACheck) {
   EXPECT_EQ(client.Take(), "PING\r\n");
 }
 
-TEST_F(ClientLoginTest, ACheckThatTakesTooLongEndsTheConnection) {
+TEST_F(ClientLoginTest, TheWaitForACheckIsNotTheClientsTime) {
+  Begin(WithUsers({Named("a", kHash)}));
+  Client& client = With(ConnectAs("a", "rpass") + "PING\r\n");
+  for (int second = 0; second < 600; ++second) world_->Advance(1000);
+  CheckPasswords({&client});
+  world_->Settle();
+  EXPECT_EQ(client.Take(), "PONG\r\n");
+}
+
+TEST_F(ClientLoginTest, ACheckAfterAReloadMakesNobodyStale) {
+  Options options = WithUsers({Named("a", "rpass")});
+  options.ping_interval = std::chrono::milliseconds(100);
+  Begin(options);
+  Client& client = With(ConnectAs("a", "rpass"));
+  options.access.users = {Named("a", kHash)};
+  Reload(options);
+  client.session.OnAccessChanged();
+  for (int step = 0; step < 100; ++step) world_->Advance(100);
+  EXPECT_EQ(client.Take(), "");
+  EXPECT_EQ(CheckPasswords({&client}), 1U);
+  world_->Advance(150);
+  EXPECT_TRUE(client.Take().starts_with("PING\r\n"));
+  EXPECT_FALSE(client.session.closing());
+}
+
+TEST_F(ClientLoginTest, WhoIsCrowdedOutIsNotToldOfAViolation) {
   Begin(WithUsers({Named("a", kHash)}));
   Client& client = With(ConnectAs("a", "rpass"));
-  world_->Advance(2001);
+  CheckPasswords({&client}, Outcome::kCrowdedOut);
   EXPECT_EQ(client.Take(), "-ERR 'Authentication Timeout'\r\n");
-  CheckPasswords({&client});
   EXPECT_TRUE(client.closed(CloseReason::kAuthenticationTimeout));
 }
 
