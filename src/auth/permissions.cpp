@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "subject/reserved.h"
 #include "subject/subject.h"
 
 namespace martlet::auth {
@@ -46,6 +47,29 @@ Found Find(const Entries& entries, std::string_view subject, std::string_view qu
   return found;
 }
 
+// `$DLQ.<stream>.<consumer>.<subject>`
+constexpr std::string_view kDeadLetters = "$DLQ.*.*.>";
+
+// Empty: it is not the subject of a dead letter.
+std::string_view SubjectOfDead(std::string_view subject) {
+  constexpr std::string_view kRoot = kDeadLetters.substr(0, kDeadLetters.find('*'));
+  if (!subject.starts_with(kRoot)) return {};
+  size_t at = subject.find('.', kRoot.size());
+  if (at != subject.npos) at = subject.find('.', at + 1);
+  return at == subject.npos ? std::string_view() : subject.substr(at + 1);
+}
+
+std::string WithheldFilters(const std::vector<std::string>& deny) {
+  std::string filters;
+  for (const std::string& entry : deny) {
+    if (subject::BreaksControlLine(entry)) continue;  // it names a queue group
+    if (!filters.empty()) filters += ' ';
+    filters.append(entry).append(" ").append(kDeadLetters, 0, kDeadLetters.size() - 1);
+    filters.append(entry);
+  }
+  return filters;
+}
+
 }  // namespace
 
 Permissions::Patterns::Patterns(const std::vector<std::string>& patterns) {
@@ -87,7 +111,8 @@ Permissions::Permissions(const PermissionRules& rules)
       publish_deny_(rules.publish.deny),
       subscribe_allow_(EntriesOf(rules.subscribe.allow)),
       subscribe_deny_(EntriesOf(rules.subscribe.deny)),
-      replies_(rules.replies) {}
+      replies_(rules.replies),
+      withheld_filters_(WithheldFilters(rules.subscribe.deny)) {}
 
 bool Permissions::MayPublish(std::string_view subject) const {
   const bool all = publish_allow_.empty() && !replies_;
@@ -104,8 +129,11 @@ bool Permissions::Allows(std::string_view subject, std::string_view queue) const
 }
 
 bool Permissions::DeniesReceive(std::string_view subject, std::string_view queue) const {
-  const Found denied = Find(subscribe_deny_, subject, queue);
-  return denied.plain || denied.queue;
+  for (; !subject.empty(); subject = SubjectOfDead(subject)) {
+    const Found denied = Find(subscribe_deny_, subject, queue);
+    if (denied.plain || denied.queue) return true;
+  }
+  return false;
 }
 
 bool Permissions::MayReceive(std::string_view subject, std::string_view queue) const {
@@ -121,6 +149,7 @@ bool Permissions::MaySubscribe(std::string_view subject, std::string_view queue)
 }
 
 bool Permissions::NeedsFilter(std::string_view subject, std::string_view queue) const {
+  if (has_subscribe_deny() && subject::Overlap(kDeadLetters, subject)) return true;
   if (!limits_subscribe() || !subject::HasWildcard(subject)) return false;
   const auto concerns = [&](const Entry& entry) {
     return (entry.queue.empty() || !queue.empty()) &&

@@ -44,10 +44,12 @@ class Permissions {
   bool NeedsFilter(std::string_view subject, std::string_view queue) const;
   /// For the subject of a message, in which wildcards are ordinary tokens.
   bool MayReceive(std::string_view subject, std::string_view queue) const;
-  /// The deny entries alone. They also hold for the stored subject of a consumer's message; the
-  /// allow list does not, since it need only name the inbox.
+  /// The deny entries alone. They also hold for the subject of a stored message, and for the one
+  /// that a dead letter had; the allow list does not, since it need only name the inbox.
   bool DeniesReceive(std::string_view subject, std::string_view queue) const;
   bool has_subscribe_deny() const { return !subscribe_deny_.empty(); }
+  /// What DeniesReceive() denies to a plain subscription, as the value of proto::kWithholdHeader.
+  const std::string& withheld_filters() const { return withheld_filters_; }
 
  private:
   class Patterns {
@@ -77,6 +79,7 @@ class Permissions {
   const Entries subscribe_allow_;
   const Entries subscribe_deny_;
   const std::optional<ReplyRules> replies_;
+  const std::string withheld_filters_;
 };
 
 }  // namespace martlet::auth

@@ -6,6 +6,7 @@
 #include "delivery/move_tags.h"
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
+#include "delivery/stored_reads.h"
 #include "proto/route_parser.h"
 #include "subject/group_name.h"
 #include "subject/reserved.h"
@@ -114,8 +115,17 @@ bool Delivery::Publish(const Message& message, Recipient* publisher, const Match
     return PublishOneByOne(message, publisher, match);
   const Source source = {publisher, publisher == nullptr ? 0 : publisher->id(), core_.shard,
                          UINT64_MAX, publisher == nullptr ? own_origin_ : Origin::kClient};
-
+  if (!message.reply.empty() && publisher != nullptr && publisher->read_limits() != nullptr)
+      [[unlikely]]
+    return PublishLimited(message, source, match);
   return FanOut(message, source, match);
+}
+
+bool Delivery::PublishLimited(const Message& request, const Source& source,
+                              const MatchResult& match) {
+  if (!MayBeStoredRead(request, match)) return PublishAs(request, source, match);
+  return PublishAs(RestrictRead(request, source.client->read_limits(), *core_.options).view(),
+                   source, match);
 }
 
 bool Delivery::PublishAs(const Message& message, const Source& source, const MatchResult& match) {

@@ -107,6 +107,8 @@ class Delivery {
                                                   std::optional<std::string_view> queues,
                                                   const Source& source,
                                                   const subject::MatchResult& match);
+  [[gnu::noinline]] bool PublishLimited(const Message& request, const Source& source,
+                                        const subject::MatchResult& match);
   bool PublishOneByOne(const Message& run, Recipient* publisher, const subject::MatchResult& match);
   bool GoesInOne(const Message& message, const subject::MatchResult& match);
   void FindNamed(std::string_view queues, const Message& message, const Source& source,

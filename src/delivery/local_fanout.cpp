@@ -8,6 +8,7 @@
 #include "delivery/producer_stall.h"
 #include "delivery/recipient.h"
 #include "delivery/service_recipient.h"
+#include "delivery/stored_reads.h"
 #include "subject/subject.h"
 
 namespace martlet::delivery {
@@ -20,6 +21,11 @@ namespace {
 // Not inlined, or Takes() would save registers for it with every message.
 [[gnu::noinline]] bool IsPermitted(const Subscription& subscription, const Message& message) {
   return MayReceive(*subscription.client().permissions(), message, subscription.filter->queue());
+}
+
+[[gnu::noinline]] bool ShowsDeniedTo(const Subscription& subscription, const Message& run) {
+  const auth::Permissions* const limits = subscription.client().read_limits();
+  return limits != nullptr && ShowsDenied(run, *limits, subscription.filter->queue());
 }
 
 inline bool TakesOwn(const Subscription& subscription, const Message& message,
@@ -120,6 +126,9 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
                             const Source& source, const Shared* shared) {
   if (subscription.is_shadow()) [[unlikely]]
     return DeliverImported(subscription.shadow(), message, source, shared);
+  if (subscription.checks() != ReceiveChecks::kNone && MayShowStored(message, source) &&
+      ShowsDeniedTo(subscription, message)) [[unlikely]]
+    return DeliverWithheld(subscription, message, source);
   Recipient& client = subscription.client();
   if (client.format() != Recipient::Format::kNats) [[unlikely]] {
     if (!client.is_service()) return DeliverAsMqtt(subscription, message, source);
@@ -141,6 +150,14 @@ bool LocalFanout::DeliverTo(Subscription& subscription, const Message& message,
   if (subscription.used_up()) expired_.push_back(&subscription);
   PaceInline(client, client.outbound().pending_bytes(), source);
   return true;
+}
+
+bool LocalFanout::DeliverWithheld(Subscription& subscription, const Message& answers,
+                                  const Source& source) {
+  if (answers.count > 1) return DeliverOneByOne(subscription, answers, source);
+  const std::optional<OwnedMessage> error =
+      Withhold(answers, *subscription.client().read_limits(), subscription.filter->queue());
+  return error && DeliverTo(subscription, error->view(), source);
 }
 
 bool LocalFanout::DeliverAsMqtt(Subscription& subscription, const Message& message,

@@ -81,6 +81,8 @@ class LocalFanout {
                                          const Source& source, const Shared* shared);
   [[gnu::noinline]] bool DeliverAsMqtt(Subscription& subscription, const Message& message,
                                        const Source& source);
+  [[gnu::cold, gnu::noinline]] bool DeliverWithheld(Subscription& subscription,
+                                                    const Message& answers, const Source& source);
   bool DeliverOneByOne(Subscription& subscription, const Message& run, const Source& source);
   void Expire();
   void PaceInline(const Recipient& receiver, size_t pending, const Source& source);

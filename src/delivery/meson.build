@@ -31,6 +31,7 @@ delivery_lib = static_library('delivery',
   'shard_messages.cpp',
   'shard_outbox.cpp',
   'shard_stats.cpp',
+  'stored_reads.cpp',
   # GCC clears a record of 200 bytes with `rep stos`, which takes longer than all that fills it.
   # It refuses the precompiled header with this flag.
   cpp_args: [without_exceptions,

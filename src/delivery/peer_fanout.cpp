@@ -12,6 +12,7 @@
 #include "delivery/recipient.h"
 #include "delivery/route_exports.h"
 #include "delivery/route_recipient.h"
+#include "delivery/stored_reads.h"
 #include "proto/route_parser.h"
 #include "subject/group_name.h"
 
@@ -258,6 +259,16 @@ void PeerFanout::DeliverToLink(RouteKey key, std::string_view queues, const Mess
     return core_.stats.lost_routes.Add(message.count);
   LeafOutput& output = *found->second.output;
   const LeafPeer& peer = *found->second.peer;
+  if (const auth::Permissions* const limits = output.connection().read_limits();
+      limits != nullptr && MayShowStored(message, source) && ShowsDenied(message, *limits, {}))
+      [[unlikely]] {
+    for (uint32_t i = 0; i < message.count; ++i) {
+      const Message answer = message.Part(i, 1);
+      const std::optional<OwnedMessage> error = Withhold(answer, *limits, {});
+      DeliverToLink(key, queues, error ? error->view() : answer, source);
+    }
+    return;
+  }
   if (queues_.Holds(key, source)) [[unlikely]]
     output.ExpectFromHeld(BytesOnLink(message));
   const auto send = [&](const Message& sent) {

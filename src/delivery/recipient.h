@@ -128,6 +128,16 @@ class Recipient : public Session {
     return who == nullptr ? nullptr : &who->permissions;
   }
 
+  /// What limits its reads of stored messages: the rules of a link, or its user's permissions.
+  /// Null: no subject is denied.
+  const auth::Permissions* read_limits() const {
+    if (is_leaf_link_) return link_limits_;
+    const auth::Permissions* const own = permissions();
+    return own != nullptr && own->has_subscribe_deny() ? own : nullptr;
+  }
+  /// They stay valid until the next call.
+  void set_link_limits(const auth::Permissions* limits) { link_limits_ = limits; }
+
   /// Whether its permissions cover the subject, not counting permitted replies.
   bool HasPublishPermission(std::string_view subject) const {
     return permissions() == nullptr || permissions()->MayPublish(subject);
@@ -163,6 +173,7 @@ class Recipient : public Session {
   [[gnu::cold, gnu::noinline]] void LogMessage(const Subscription& subscription,
                                                const Message& message) const;
 
+  const auth::Permissions* link_limits_ = nullptr;
   uint64_t mark_ = 0;
   const uint64_t id_;
 };

@@ -9,6 +9,7 @@
 #include "delivery/import_host.h"
 #include "delivery/recipient.h"
 #include "delivery/request_info.h"
+#include "delivery/stored_reads.h"
 #include "json/writer.h"
 #include "leaf/domains.h"
 #include "proto/dead_letter_marks.h"
@@ -51,6 +52,15 @@ bool MayReturnTo(std::string_view reply) {
 bool ClaimsDeadLetter(const Message& response) {
   const std::string_view headers = response.payload.substr(0, response.header_bytes);
   return MayHaveRequestInfo(headers) && headers.find(proto::kDeadLetterReplyPrefix) != headers.npos;
+}
+
+// Behind a link there may be a user with limits, whose server did not know the name `before`.
+bool IsReadToRestrict(const Message& request, std::string_view before, const Source& source,
+                      ShardCore& core) {
+  if (source.client == nullptr) return false;
+  const bool is_limited = source.client->read_limits() != nullptr ||
+                          (source.client->is_leaf_link() && BecomesDirectGet(before, request));
+  return is_limited && MayBeStoredRead(request, core.cache.Match(request.account, request.subject));
 }
 
 std::string_view SizeText(std::array<char, 20>& text, size_t number) {
@@ -173,7 +183,11 @@ bool ServiceImports::Request(const accounts::Link& link, const Message& message,
   request.stride = 0;
   request.memory = nullptr;
 
-  bool delivered = deliver(link, request);
+  bool delivered =
+      awaits && IsReadToRestrict(request, message.subject, source, core_)
+          ? deliver(link,
+                    RestrictRead(request, source.client->read_limits(), *core_.options).view())
+          : deliver(link, request);
   if (request.subject.starts_with("$SYS.") && source.client != nullptr) [[unlikely]]
     delivered |= host.AnswerAsServer(request, message.account, *source.client);
   if (!delivered && awaits) {

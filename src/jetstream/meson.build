@@ -249,13 +249,15 @@ jetstream_lib = static_library('jetstream',
   'stream/stream_scheduler.cpp',
   'stream/stream_storage.cpp',
   'stream/stream_writer.cpp',
+  'stream/withheld_subjects.cpp',
   # With the address sanitizer GCC takes an empty std::optional for uninitialized (GCC bug 80635).
   cpp_args: get_option('b_sanitize').contains('address') ? cxx.get_supported_arguments('-Wno-maybe-uninitialized') : [],
   override_options: one_block,
   dependencies: jetstream_needs)
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
-  dependencies: [store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep])
+  dependencies: [store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep,
+    proto_dep])
 preflight_dep = jetstream_dep
 
 jetstream_extra_sources = files('backup/store_import.cpp')

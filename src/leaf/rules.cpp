@@ -31,6 +31,16 @@ std::shared_ptr<const auth::Permissions> TakeGroupDenials(std::vector<std::strin
   return std::make_shared<const auth::Permissions>(rules);
 }
 
+// As in DeniesAlias(), a denial that holds on every link leaves the keys of a domain readable.
+std::shared_ptr<const auth::Permissions> ReadLimitsOf(const Role& role) {
+  PermissionRules rules;
+  std::ranges::copy_if(
+      role.sends.deny, std::back_inserter(rules.subscribe.deny),
+      [&](const std::string& entry) { return std::ranges::count(role.denied, entry) == 0; });
+  if (rules.subscribe.deny.empty()) return nullptr;
+  return std::make_shared<const auth::Permissions>(rules);
+}
+
 }  // namespace
 
 Rules::Rules(const Role& role)
@@ -38,6 +48,7 @@ Rules::Rules(const Role& role)
       takes_(role.takes),
       unsent_groups_(TakeGroupDenials(sends_.deny)),
       untaken_groups_(TakeGroupDenials(takes_.deny)),
+      read_limits_(ReadLimitsOf(role)),
       denied_(role.denied),
       denied_out_(role.denied_out),
       is_spoke_(role.is_spoke),

@@ -38,6 +38,8 @@ class Rules {
   /// For what a JetStream domain's subject stands for. A denial of the whole API says only what
   /// holds on every link, and leaves the domain open.
   bool DeniesAlias(std::string_view subject) const;
+  /// The subjects whose stored messages the peer may not get. Null: there are none.
+  const auth::Permissions* read_limits() const { return read_limits_.get(); }
   /// The peer is told of interest in the filter. It closes the link if it is told too much.
   bool Announces(std::string_view filter, std::string_view queue = {}) const;
   /// The peer may want the filter. Messages for a wildcard are checked one by one.
@@ -55,6 +57,7 @@ class Rules {
   // The denials of these two that name a queue group. Null: none does.
   std::shared_ptr<const auth::Permissions> unsent_groups_;
   std::shared_ptr<const auth::Permissions> untaken_groups_;
+  std::shared_ptr<const auth::Permissions> read_limits_;
   List denied_;
   List denied_out_;
   bool is_spoke_ = false;

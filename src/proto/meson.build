@@ -20,6 +20,7 @@ proto_lib = static_library('proto',
   'pub_run.cpp',
   'route_line.cpp',
   'route_parser.cpp',
+  'stored_reads.cpp',
   'trace_headers.cpp',
   override_options: one_block,
   dependencies: [precompiled_dep, base_dep, json_dep])

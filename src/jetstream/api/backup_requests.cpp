@@ -9,6 +9,7 @@
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
 #include "jetstream/offload/shard_offload.h"
+#include "jetstream/stream/withheld_subjects.h"
 #include "jetstream/supercluster/requests.h"
 #include "subject/reserved.h"
 #include "subject/subject.h"
@@ -54,7 +55,8 @@ ApiError CheckRestoreHere(const ApiRequest& request, StreamConfig& config) {
 }  // namespace
 
 void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
-  if (request.IsEmpty()) return answer.Fail(BadRequest());
+  // Only a request with a reply subject says what its sender may not see.
+  if (request.IsEmpty() || request.message.reply.empty()) return answer.Fail(BadRequest());
   Stream* const stream = request.account.Find(request.names[0]);
   if (stream == nullptr) return answer.Fail(StreamNotFound());
   BackupRequest wanted;
@@ -65,6 +67,13 @@ void BackUpStream(const ApiRequest& request, ApiAnswer& answer) {
   if (!subject::IsValidLiteral(wanted.deliver_subject) ||
       subject::IsReservedDestination(wanted.deliver_subject)) {
     return answer.Fail({10015, "deliver subject not valid"});
+  }
+  // The snapshot has no message that is stored later.
+  if (const auto withheld = WithheldSubjects(request.message.headers)) {
+    const store::ReadCheck reads(stream->log());
+    if (stream->log().Next(*withheld, stream->log().state().first_sequence) != 0)
+      return answer.Fail(MessageWithheld());
+    if (reads.failed()) return answer.Fail(stream->storage().ReadError());
   }
   Context& context = request.context;
   context.host.Report(

@@ -14,6 +14,7 @@
 #include "jetstream/own_metadata.h"
 #include "jetstream/shared/notes.h"
 #include "jetstream/stream/message_finder.h"
+#include "jetstream/stream/withheld_subjects.h"
 #include "jetstream/supercluster/remote_streams.h"
 #include "jetstream/supercluster/requests.h"
 #include "subject/cluster_scope.h"
@@ -220,6 +221,7 @@ void WriteTiers(const Account& account, const note::AccountUsage& usage, json::W
 
 void WriteMessage(const GetRequest& wanted, const store::StoredMessage& message,
                   ApiAnswer& answer) {
+  if (wanted.Withholds(message.subject)) return answer.Fail(MessageWithheld());
   answer.set_silent();
   json::Writer& json = answer.json();
   json.Key("message");
@@ -465,6 +467,7 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
   }
   Stream* const stream = FindStream(request, answer);
   if (stream == nullptr) return;
+  wanted.withheld = WithheldSubjects(request.message.headers);
   Context& context = stream->context();
   const uint64_t since_ms = context.timers.now();
   if (TryGet(context, wanted, since_ms, answer)) return;

@@ -10,6 +10,7 @@
 #include "jetstream/offload/stream_offload.h"
 #include "jetstream/rfc3339.h"
 #include "jetstream/stream/message_finder.h"
+#include "proto/stored_reads.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -140,7 +141,7 @@ bool DirectAnswer::AnswerOne(MessageFinder& finder) {
   const bool exists = finder.Find(request_, message);
   if (finder.failed()) return FailOrWait();
   if (!exists) return Status("404 Message Not Found");
-  Send(message);
+  (void)Send(message);
   return true;
 }
 
@@ -159,7 +160,7 @@ bool DirectAnswer::AnswerBatch(MessageFinder& finder) {
     exists = finder.Next(filter, from, message);
     if (finder.failed()) return FailOrWait();
     if (exists && AwaitsLink(BytesToSend(message))) return false;
-    if (exists) Send(message);
+    if (exists && !Send(message)) return true;
   }
   if (!exists) pending_ = 0;
   return EndBatch();
@@ -199,15 +200,20 @@ bool DirectAnswer::AnswerMulti(MessageFinder& finder) {
     if (finder.failed()) return FailOrWait();
     if (!exists && turn_ != nullptr) return Status(kReadFailed);
     if (exists && bytes_ > kAtOnceBytes && AwaitsLink(BytesToSend(message))) return false;
-    if (exists) Send(message);
+    if (exists && !Send(message)) return true;
   }
   return EndBatch();
 }
 
-void DirectAnswer::Send(const store::StoredMessage& message) {
+bool DirectAnswer::Send(const store::StoredMessage& message) {
+  if (is_batch()) --pending_;
+  if (request_.Withholds(message.subject)) {
+    const std::string status = proto::WithheldStatus(is_batch() ? std::to_string(pending_) : "");
+    context_.Send(account_, reply_, status, {}, /*may_precede_commit=*/true);
+    return false;
+  }
   std::string& headers = context_.text_buffer;
   headers.clear();
-  if (is_batch()) --pending_;
   if (!request_.no_headers) {
     headers = message.headers;
     AddHeader(headers, "Nats-Stream", context_.name);
@@ -224,6 +230,7 @@ void DirectAnswer::Send(const store::StoredMessage& message) {
   bytes_ += static_cast<int64_t>(message.subject.size() + message.payload().size());
   waits_since_ms_ = context_.timers.now();
   context_.Send(account_, reply_, headers, message.body, /*may_precede_commit=*/true);
+  return true;
 }
 
 bool DirectAnswer::EndBatch() {

@@ -49,7 +49,8 @@ class DirectAnswer {
 
   bool is_batch() const { return request_.batch > 0 || !request_.multi_last.empty(); }
   bool is_full() const;
-  void Send(const store::StoredMessage& message);
+  /// False: the message is withheld, and an error has ended the answer.
+  [[nodiscard]] bool Send(const store::StoredMessage& message);
 
   Context& context_;
   AccountId account_;

@@ -6,6 +6,7 @@
 #include "jetstream/rfc3339.h"
 #include "jetstream/stream/direct_answer.h"
 #include "jetstream/stream/stream.h"
+#include "jetstream/stream/withheld_subjects.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -72,6 +73,7 @@ void DirectGet::OnRequest(const Incoming& message) {
   }
   if (is_retired_ && (request.batch > 0 || !request.multi_last.empty())) return;
   if (ExcludesItself(request)) return Status(message.reply, "408 Bad Request");
+  request.withheld = WithheldSubjects(message.headers);
   DirectAnswer::Start(context_, account_, origin_, std::move(request), message.reply);
 }
 
@@ -88,6 +90,7 @@ void DirectGet::OnSubject(const Incoming& message) {
     return Status(message.reply, "408 Bad Request");
   }
   request.last_by_subject = std::string(message.subject.substr(subject_.size() + 1));
+  request.withheld = WithheldSubjects(message.headers);
   DirectAnswer::Start(context_, account_, origin_, std::move(request), message.reply);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,9 @@ struct GetRequest {
   uint64_t up_to_sequence = 0;
   std::string up_to_time;
   bool no_headers = false;
+  std::optional<store::SubjectFilter> withheld;  // from the headers; see WithheldSubjects()
+
+  bool Withholds(std::string_view subject) const { return withheld && withheld->Matches(subject); }
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {

@@ -8,6 +8,7 @@
 #include "accounts/stream_access.h"
 #include "base/go_text.h"
 #include "delivery/delivery.h"
+#include "delivery/stored_reads.h"
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
 #include "session/client/client_refusals.h"
@@ -218,8 +219,13 @@ void ClientPublisher::DeliverTraced(const Message& message, const proto::TraceRe
   }
   bool is_taken = false;
   if (context_.tracer != nullptr && context_.tracer->Takes(message, request)) {
+    std::optional<OwnedMessage> read;
+    if (const auth::Permissions* const limits = client_.read_limits();
+        limits != nullptr && !message.reply.empty() &&
+        MayBeStoredRead(message, context_.cache.Match(message.account, message.subject)))
+      read = RestrictRead(message, limits, *context_.options);
     is_taken = context_.tracer->Trace(
-        message, request,
+        read ? read->view() : message, request,
         {.from = {false, client_.id(), client_.identity().words().name}, .unmapped = unmapped});
   } else if (request.is_probe) {
     is_taken = !context_.cache.Match(message.account, message.subject).empty();

@@ -7,6 +7,7 @@
 #include "base/go_text.h"
 #include "delivery/link_acks.h"
 #include "delivery/request_info.h"
+#include "delivery/stored_reads.h"
 #include "leaf/domains.h"
 #include "session/client/audit_header.h"
 #include "session/gateway/gateway_context.h"
@@ -70,7 +71,10 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
     }
   }
   context_.delivery->leaves().set_hub(peer_.origin);
-  if (message.subject.front() == '$' || (message.header_bytes > 0 && !message.reply.empty())) {
+  if (!message.reply.empty() && IsReadToRestrict(message)) [[unlikely]] {
+    PublishInspected(RestrictRead(message, client_.read_limits(), *context_.options).view());
+  } else if (message.subject.front() == '$' ||
+             (message.header_bytes > 0 && !message.reply.empty())) {
     PublishInspected(message);
   } else {
     subject::MatchCache::Memo memo;
@@ -81,6 +85,14 @@ bool LeafPublisher::Publish(const proto::RouteOp& op) {
   }
   context_.delivery->leaves().set_hub(kNoLeafOrigin);
   return true;
+}
+
+// Behind the link there may be a user with limits, whose server did not know the mapping.
+inline bool LeafPublisher::IsReadToRestrict(const Message& request) {
+  const bool is_limited = client_.read_limits() != nullptr ||
+                          (!unmapped_.empty() && BecomesDirectGet(unmapped_, request));
+  return is_limited &&
+         MayBeStoredRead(request, context_.cache.Match(request.account, request.subject));
 }
 
 // What follows the prefix is published as it stands, so it must not be a request to a server.

@@ -35,6 +35,7 @@ class LeafPublisher {
   void Count(const Message& message);
   [[gnu::noinline]] bool TakeUnlisted(const Message& message);
   [[gnu::noinline]] void MarkAckSubject(Message& delivery);
+  bool IsReadToRestrict(const Message& request);
   bool IsAckOfPeer(const Message& message);
   /// False: the message is lost.
   [[gnu::noinline]] bool Map(Message& message, const accounts::Mapping& mapping);

@@ -39,6 +39,7 @@ LeafTraffic::LeafTraffic(ClientSession& client, LeafOutput& output, leaf::Role r
       copy_screen_(client.context(), role_, rules()) {
   output_.SetScreen(
       [this](const Message& run, CopyScreen::Send send) { copy_screen_.Pass(run, send); });
+  client.set_link_limits(rules().read_limits());
   if (role_.is_spoke) client.context().uplinks.push_back(&client);
 }
 
@@ -47,6 +48,7 @@ void LeafTraffic::Start() { client_.context().interest->leaves().Join(*this); }
 LeafTraffic::~LeafTraffic() {
   replies_timer_.Disarm();
   output_.SetScreen(nullptr);
+  client_.set_link_limits(nullptr);
   ShardContext& context = client_.context();
   if (role_.is_spoke) std::erase(context.uplinks, &client_);
   context.interest->leaves().Leave(*this);

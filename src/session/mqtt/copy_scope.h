@@ -20,11 +20,11 @@
 #include "delivery/message.h"
 #include "leaf/role.h"
 #include "leaf/rules.h"
+#include "session/owned_message.h"
 
 namespace martlet::session {
 
 class MqttAccount;
-class OwnedMessage;
 struct ShardContext;
 
 inline bool HasLeafLinks(const Options& options) {

@@ -32,6 +32,16 @@ TEST(Permissions, WithoutRulesEverythingIsAllowed) {
   EXPECT_TRUE(empty.MayPublish("a"));
 }
 
+TEST(Permissions, ADenyCoversTheDeadLettersOfItsSubject) {
+  const Permissions rules = Subscribe({}, {"a.no", "b q"});
+  for (const char* subject : {"$DLQ.S.C.a.no", "$DLQ.DEAD.C.$DLQ.S.C.a.no"})
+    EXPECT_TRUE(rules.DeniesReceive(subject, "")) << subject;
+  for (const char* subject : {"$DLQ.S.C.a.yes", "$DLQ.a.no", "$DLQ.S.a.no"})
+    EXPECT_FALSE(rules.DeniesReceive(subject, "")) << subject;
+  EXPECT_TRUE(rules.NeedsFilter("$DLQ.S.C.a.no", ""));
+  EXPECT_EQ(rules.withheld_filters(), "a.no $DLQ.*.*.a.no");
+}
+
 TEST(Permissions, DenyWinsOverAllow) {
   const Permissions rules = Publish({"a.>", "b"}, {"a.*.no"});
   for (const char* subject : {"a.b", "a.b.c", "b", "a.no"}) EXPECT_TRUE(rules.MayPublish(subject));
