@@ -108,6 +108,7 @@ struct ClusterOptions {
       0};                          // accept_after_mesh; 0: clients are accepted at once
   TlsOptions tls;                  // tls; both sides always need a valid certificate
   std::string alternate_password;  // authorization.alternate_password; empty: none
+  bool allow_unlisted = false;     // allow_unlisted; any server may join a port without a login
   friend bool operator==(const ClusterOptions&, const ClusterOptions&) = default;
 };
 
@@ -138,6 +139,7 @@ struct GatewayOptions {
   TlsOptions tls;                              // tls; both sides always need a valid certificate
   std::vector<RemoteGatewayOptions> remotes;   // gateways
   std::string alternate_password;              // authorization.alternate_password; empty: none
+  bool allow_unlisted = false;  // allow_unlisted; any server may join a port without a login
   friend bool operator==(const GatewayOptions&, const GatewayOptions&) = default;
 };
 

@@ -130,8 +130,12 @@ std::string SocketAddress::text() const {
   return JoinHostPort(host(), port());
 }
 
+bool IsLoopback(const std::string& address) {
+  return address == "::1" || (address.starts_with("127.") && IsIpAddress(address));
+}
+
 bool IsOnThisHost(int fd, std::string_view peer) {
-  if (peer.empty() || peer.starts_with("127.") || peer == "::1") return true;
+  if (peer.empty() || IsLoopback(std::string(peer))) return true;
   SocketAddress own;
   return ::getsockname(fd, own.get(), &own.length) == 0 && own.host() == peer;
 }

@@ -32,6 +32,9 @@ struct SocketAddress {
   std::string text() const;
 };
 
+/// Whether the text is a numeric loopback address.
+bool IsLoopback(const std::string& address);
+
 /// Whether the peer of a connected socket is on this host: it uses loopback or a Unix socket, or
 /// both ends have the same address. `peer` is the peer's address as text (SocketAddress::host).
 bool IsOnThisHost(int fd, std::string_view peer);

@@ -89,6 +89,7 @@ struct Settings {
   // With either of these, the certificate is the login: see certificate_login.h.
   bool maps_certificates = false;
   bool checks_known_urls = false;
+  bool is_guarded = false;  // the port admits servers by their addresses: see PortGate
   std::chrono::milliseconds auth_timeout{2000};
   proto::SubjectLists import;
   proto::SubjectLists exports;

@@ -68,6 +68,16 @@ void Mesh::Resume(uint64_t now_ms, Actions& out) {
   state_->End();
 }
 
+Guests Mesh::guests() const { return state_->introductions().guests(); }
+std::vector<std::string> Mesh::TakeDoubtful() { return state_->introductions().TakeDoubtful(); }
+
+void Mesh::Expel(const std::string& address, const std::string& why, uint64_t now_ms,
+                 Actions& out) {
+  state_->core().Begin(now_ms, out);
+  state_->introductions().Expel(address, why);
+  state_->End();
+}
+
 Neighbourhood Mesh::neighbourhood() const {
   Neighbourhood all = {.members = {}, .relays_streams = state_->stream_host().relays()};
   for (const auto& [id, peer] : state_->core().peers().all()) {

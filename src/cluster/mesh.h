@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "cluster/events.h"
 #include "cluster/neighbourhood.h"
+#include "cluster/port_gate.h"
 #include "handover/fields.h"
 #include "proto/member_view.h"
 
@@ -79,6 +80,13 @@ class Mesh {
   /// Instead of Start(), after Import(). It repeats what the mesh has told clients and JetStream,
   /// but no action of a link.
   void Resume(uint64_t now_ms, Actions& out);
+
+  // For the gate of a guarded port. Each call above can change the first two.
+  Guests guests() const;
+  /// Removes the addresses whose links the gate must judge again, and returns them.
+  std::vector<std::string> TakeDoubtful();
+  /// Closes the links of such an address, and sends them `why`.
+  void Expel(const std::string& address, const std::string& why, uint64_t now_ms, Actions& out);
 
   // For gateways. Each call above can change both.
   Neighbourhood neighbourhood() const;

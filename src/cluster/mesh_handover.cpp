@@ -20,6 +20,7 @@ void Mesh::State::Export(uint64_t now_ms, handover::Writer& out) const {
   readiness_.Export(out);
   stream_host_.Export(out);
   core_.dialer().ExportAddresses(out);
+  introductions_.Export(out);
 }
 
 void Mesh::State::Import(handover::Reader& in) {
@@ -35,7 +36,10 @@ void Mesh::State::Import(handover::Reader& in) {
   audit_.Import(fields);
   readiness_.Import(fields);
   stream_host_.Import(fields);
-  if (fields.more()) return core_.dialer().ImportAddresses(fields);
+  if (fields.more()) {
+    core_.dialer().ImportAddresses(fields);
+    return introductions_.Import(fields, times);
+  }
   // 0.2.0 keeps no results of look-ups, and exempts all these links from a new password.
   for (const auto& [id, link] : core_.links().all()) {
     if (link.configured) core_.dialer().AssumeAddress(link.url, link.remote.ip);

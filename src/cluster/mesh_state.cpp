@@ -52,6 +52,7 @@ Mesh::State::State(Settings settings, uint64_t seed)
       registration_(core_, closer_, duplicates_, accounts_),
       handshake_(core_, closer_, name_, compression_, lost_, missing_),
       isolation_(core_, closer_, lost_),
+      introductions_(core_, closer_),
       readiness_(core_, repair_),
       stream_host_(core_) {}
 
@@ -66,6 +67,7 @@ void Mesh::State::End() {
   for (const auto& [target, error] : core_.dialer().TakeFailures())
     failures_.OnDialFailed(target, error);
   if (core_.suspended()) return;
+  introductions_.Tell();
   stream_host_.Check();
   readiness_.Check();
   urls_.TellChanges();
@@ -75,6 +77,7 @@ void Mesh::State::End() {
 
 void Mesh::State::On(const Resolved& event) {
   core_.dialer().OnResolved(event, core_.now_ms(), core_.out());
+  introductions_.OnChange();
   RememberGivenUp();
 }
 
@@ -149,13 +152,15 @@ void Mesh::State::OnFirstInfo(Link& link, const proto::RouteInfo& info) {
 void Mesh::State::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   if (!info.route_acc_add_reqid.empty()) return accounts_.OnInfo(link, info);
   if (info.martlet_members != 0) return audit_.OnSum(link, info);
+  if (info.martlet_introduces) return introductions_.OnList(link, info);
   if (!info.martlet_compression.empty()) return compression_.OnChange(link, info);
   if (!info.martlet_streams.empty() || !info.martlet_notice.empty()) {
     return stream_host_.OnInfo(link, info);
   }
   if (!info.gateway.empty()) return OnGatewayNews(link, info);
   if (info.server_id == link.peer_id) return OnPeerChanged(link, info);
-  if (!gossip_.Learn(link, info)) closer_.Close(link, CloseReason::kClusterNameConflict);
+  if (!gossip_.Learn(link, info)) return closer_.Close(link, CloseReason::kClusterNameConflict);
+  introductions_.OnGossip(link, info);
 }
 
 void Mesh::State::OnGatewayNews(const Link& link, const proto::RouteInfo& info) {
@@ -241,6 +246,7 @@ void Mesh::State::On(const LinkClosed& event) {
   failures_.OnLinkFailed(*link, CauseOfEnd(*link, event.reason));
   Link* newcomer = duplicates_.FreePlaceOf(*link);
   closer_.OnClosed(*link, event.reason);
+  introductions_.OnClosed(*link);
   if (!core_.stopped()) redial_.OnClosed(*link, event.reason);
   core_.links().Erase(event.link);
   if (newcomer != nullptr) Admit(*newcomer);
@@ -250,6 +256,7 @@ void Mesh::State::On(const LinkClosed& event) {
 
 void Mesh::State::Admit(Link& link) {
   registration_.Admit(link);
+  introductions_.OnChange();
   if (link.up()) OnUp(link);
 }
 
@@ -324,6 +331,11 @@ void Mesh::State::Reload(Settings new_settings) {
   if (settings.compression.mode != before.compression.mode) compression_.Reload();
   CloseRemovedRoutes(before);
   isolation_.Reload(before);
+  introductions_.Reload(before);
+  if (settings.is_guarded && !before.is_guarded) {  // anybody may have told of those servers
+    core_.dialer().ForgetGossip(core_.out());
+    lost_.Clear();
+  }
   // A peer that is no longer listed may have stayed with an earlier password.
   const bool routes_differ = !std::ranges::equal(settings.routes, before.routes, SameUrl);
   if (routes_differ || settings.user != before.user || settings.password != before.password ||

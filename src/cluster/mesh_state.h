@@ -11,6 +11,7 @@
 #include "cluster/events.h"
 #include "cluster/gossip.h"
 #include "cluster/handshake.h"
+#include "cluster/introductions.h"
 #include "cluster/isolation.h"
 #include "cluster/link.h"
 #include "cluster/link_closer.h"
@@ -72,6 +73,7 @@ class Mesh::State {
   const MembershipAudit& audit() const { return audit_; }
   const RouteFailures& failures() const { return failures_; }
   const StreamHost& stream_host() const { return stream_host_; }
+  Introductions& introductions() { return introductions_; }
   std::vector<GatewayNews> TakeGatewayNews() { return std::exchange(gateway_news_, {}); }
 
  private:
@@ -106,6 +108,7 @@ class Mesh::State {
   Registration registration_;
   Handshake handshake_;
   Isolation isolation_;
+  Introductions introductions_;
   MeshReadiness readiness_;
   StreamHost stream_host_;
   std::vector<GatewayNews> gateway_news_;  // the caller takes it after each event

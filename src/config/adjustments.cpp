@@ -6,6 +6,7 @@
 
 #include "base/go_text.h"
 #include "config/gateway_rules.h"
+#include "config/server_ports.h"
 #include "config/tuning_keys.h"
 #include "config/validate.h"
 #include "subject/account.h"
@@ -62,6 +63,7 @@ std::vector<std::string> Adjustments(const Options& options) {
   range("cluster.connect_retries", cluster.connect_retries, 0, Limits::max());
   range("gateway.connect_retries", options.gateway.connect_retries, 0, Limits::max());
   AddGatewayAdjustments(options, lines);
+  AddSeedWarnings(options, lines);
   if (options.jetstream.enabled && cluster.port != 0 && options.server_name.empty()) {
     lines.emplace_back(
         "server_name is not set, so a new cluster does not replicate: one server holds all "

@@ -119,6 +119,7 @@ struct Cluster {
   nanoseconds write_deadline{0};
   std::string write_timeout;
   nanoseconds accept_after_mesh{0};
+  bool allow_unlisted = false;
 };
 
 struct Import : ImportOptions {

@@ -112,6 +112,8 @@ constexpr Key<Cluster> kClusterKeys[] = {
     {{"accept_after_mesh"}, "duration", "", kRestart, &ReadDuration<&Cluster::accept_after_mesh>,
      "Accept clients only when all configured routes are up, or after this time (Martlet only)",
      {270, "AcceptAfterMesh", &show::ClusterAwaitsMesh}},
+    {{"allow_unlisted"}, "boolean", "false", kHot, &Read<&Cluster::allow_unlisted>,
+     "Admit any server to a port without a login, although clients need logins (Martlet only)"},
 };
 // clang-format on
 
@@ -124,6 +126,7 @@ ClusterOptions OptionsOf(const Cluster& cluster) {
   for (const base::Url& route : cluster.routes) options.routes.push_back(route.String());
   options.advertise = cluster.advertise;
   options.no_advertise = cluster.no_advertise;
+  options.allow_unlisted = cluster.allow_unlisted;
   options.connect_retries = cluster.connect_retries;
   options.connect_backoff = cluster.connect_backoff;
   options.user = cluster.user;

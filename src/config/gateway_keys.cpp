@@ -151,6 +151,9 @@ constexpr Key<GatewayOptions> kGatewayKeys[] = {
        gateway.close_at_write_deadline = action == "close";
      },
      "Action at the write deadline", {kGatewayOrder, "Gateway", &show::GatewayWriteTimeout}},
+    {{"allow_unlisted"}, "boolean", "false", kHot, &Read<&GatewayOptions::allow_unlisted>,
+     "Admit any server to a port without a login, although clients need logins (Martlet only)",
+     GatewaySetting<&GatewayOptions::allow_unlisted>()},
 };
 // clang-format on
 

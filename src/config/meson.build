@@ -31,6 +31,7 @@ config_sources = files(
   'remote_keys.cpp',
   'scalars.cpp',
   'server_keys.cpp',
+  'server_ports.cpp',
   'server_values.cpp',
   'share_keys.cpp',
   'sharing.cpp',

@@ -197,7 +197,8 @@ std::string ClusterRest(const Options& options) {
          " ping_max=" + Text(cluster.ping_max) + " write_deadline=" + Text(cluster.write_deadline) +
          " write_timeout=" + (cluster.close_at_write_deadline ? "close" : "retry") +
          " tls=" + Text(cluster.tls) + " tls_timeout=" + Text(cluster.tls.timeout) +
-         " tls_insecure=" + Text(cluster.tls.insecure);
+         " tls_insecure=" + Text(cluster.tls.insecure) +
+         " allow_unlisted=" + Text(cluster.allow_unlisted);
 }
 
 std::string AccessUser(const Options& options) { return options.access.user; }

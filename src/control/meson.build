@@ -26,6 +26,7 @@ control_sources = files(
   'monitoring/system_desk.cpp',
   'peer/cluster_port.cpp',
   'peer/connector.cpp',
+  'peer/doorman.cpp',
   'peer/gateway_port.cpp',
   'peer/leaf_port.cpp',
   'peer/links.cpp',

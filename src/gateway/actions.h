@@ -24,6 +24,7 @@ struct Settings {
   GatewayOptions options;
   cluster::Endpoint address;        // that is announced; its `ip` may be a name
   bool password_is_hashed = false;  // with bcrypt
+  bool is_guarded = false;          // the port admits by address: see cluster::PortGate
   bool has_store = false;           // JetStream is enabled here
   bool shares_streams = false;      // it has the scope `supercluster`
   bool has_routes = false;          // in the configuration

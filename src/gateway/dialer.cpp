@@ -50,6 +50,13 @@ void Dialer::Forget(Remote& remote) {
   core_.remotes.erase(core_.remotes.find(remote.name));
 }
 
+void Dialer::Restart(Remote& remote) {
+  if (remote.dial != 0) core_.Do(cluster::Abandon{remote.dial});
+  EndAttempt(remote.dial);
+  remote.round.clear();
+  Plan(remote, 0);
+}
+
 void Dialer::Stop() {
   stopped_ = true;
   rounds_.ClearAll();

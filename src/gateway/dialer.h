@@ -25,6 +25,8 @@ class Dialer {
   void Wake(Remote& remote);
   /// Ends its attempt and erases it. REQUIRES: none of its links is up.
   void Forget(Remote& remote);
+  /// Abandons the present round, and begins another.
+  void Restart(Remote& remote);
 
   void OnResolved(const cluster::Resolved& event);
   void OnDialFailed(const cluster::DialFailed& event);

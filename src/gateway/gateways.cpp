@@ -44,6 +44,12 @@ void Gateways::Reload(Settings settings, uint64_t now_ms, Actions& out) {
   state_->End();
 }
 
+void Gateways::StartOver(uint64_t now_ms, Actions& out) {
+  state_->Begin(now_ms, out);
+  state_->StartOver();
+  state_->End();
+}
+
 void Gateways::Stop(Actions& out) {
   state_->Begin(0, out);
   state_->Stop();
@@ -59,6 +65,17 @@ void Gateways::Import(uint64_t now_ms, handover::Reader& in) { state_->Import(no
 
 const Settings& Gateways::settings() const { return state_->core().settings; }
 std::string Gateways::url() const { return OwnUrl(settings()); }
+
+cluster::Guests Gateways::guests() const {
+  cluster::Guests guests;
+  for (const auto& [name, remote] : state_->core().remotes) {
+    for (const base::Url& url : remote.configured_urls) guests.listed.push_back(url.hostname());
+    for (const std::string& address : remote.discovered) {
+      if (const auto url = UrlOfAddress(address)) guests.announced[""].push_back(url->hostname());
+    }
+  }
+  return guests;
+}
 
 std::vector<RemoteView> Gateways::Remotes(uint64_t now_ms) const {
   std::vector<RemoteView> views;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/port_gate.h"
 #include "gateway/actions.h"
 #include "handover/fields.h"
 
@@ -57,6 +58,9 @@ class Gateways {
 
   /// REQUIRES: the name of this cluster stays.
   void Reload(Settings settings, uint64_t now_ms, Actions& out);
+  /// Closes all links, and forgets all that other servers have told. For a port that was open to
+  /// anybody until now: the listed clusters then announce their members and the others again.
+  void StartOver(uint64_t now_ms, Actions& out);
   /// Stops dialling, and closes all links with kServerShutdown.
   void Stop(Actions& out);
 
@@ -72,6 +76,8 @@ class Gateways {
   const Settings& settings() const;
   /// This server's address for other clusters, as host:port.
   std::string url() const;
+  /// The members of all known clusters, for the gate of a guarded port.
+  cluster::Guests guests() const;
   /// By name.
   std::vector<RemoteView> Remotes(uint64_t now_ms) const;
   std::vector<LinkId> Registered() const;

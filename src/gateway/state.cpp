@@ -206,6 +206,16 @@ void Gateways::State::Remove(Remote& remote) {
   dialer_.Forget(remote);
 }
 
+void Gateways::State::StartOver() {
+  if (phase_ != Phase::kRunning) return;
+  for (auto& [id, link] : core_.links) core_.Close(link, CloseReason::kRouteRemoved);
+  for (auto at = core_.remotes.begin(); at != core_.remotes.end();) {
+    Remote& remote = (at++)->second;
+    remote.discovered.clear();
+    remote.is_configured ? dialer_.Restart(remote) : dialer_.Forget(remote);
+  }
+}
+
 void Gateways::State::Stop() {
   phase_ = Phase::kStopped;
   dialer_.Stop();

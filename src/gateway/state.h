@@ -28,6 +28,7 @@ class Gateways::State {
   void OnTimer();
   uint64_t NextTimer() const;
   void Reload(Settings settings);
+  void StartOver();
   void Stop();
   void Suspend();
   void Export(uint64_t now_ms, handover::Writer& out) const;

@@ -146,6 +146,17 @@ void WriteStoreNotice(const std::vector<std::string>& words, std::string& out) {
   out += "\r\n";
 }
 
+void WriteIntroductions(const std::vector<std::string>& hosts, bool narrowed, std::string& out) {
+  out += "INFO ";
+  json::Writer json(out);
+  json.BeginObject();
+  json.OptionalMember("martlet_introduces", true);
+  json.OptionalList("martlet_hosts", hosts);
+  json.OptionalMember("martlet_narrowed", narrowed);
+  json.EndObject();
+  out += "\r\n";
+}
+
 void WriteInterestCheck(const InterestCheck& check, std::string& out) {
   out += "INFO ";
   json::Writer json(out);

@@ -91,6 +91,11 @@ struct RouteInfo {
   std::vector<std::string> martlet_notice;
   /// Not in the reference: the sender's own release. Empty: it is an early one, or no Martlet.
   std::string martlet_version;
+  /// Not in the reference: `martlet_hosts` are those of the members that the sender knows first
+  /// hand, never combined with other members. See cluster::Introductions.
+  bool martlet_introduces = false;
+  std::vector<std::string> martlet_hosts;
+  bool martlet_narrowed = false;  // a reload has left the sender with fewer guests
 
   // For gateways; see docs/internals/spec/leafnodes.md section 6.
   std::vector<std::string> gateway_urls;  // of the cluster `gateway`, as host:port
@@ -174,6 +179,8 @@ void WriteCompressionChange(std::string_view mode, bool compresses, bool asks, s
 void WriteStreamsNotice(std::string_view streams, std::string& out);
 /// Appends the INFO line with `martlet_notice`. ReadRouteInfo() reads it.
 void WriteStoreNotice(const std::vector<std::string>& words, std::string& out);
+/// Appends the INFO line with `martlet_introduces`. ReadRouteInfo() reads it.
+void WriteIntroductions(const std::vector<std::string>& hosts, bool narrowed, std::string& out);
 /// Appends the INFO line.
 void WriteInterestCheck(const InterestCheck& check, std::string& out);
 /// Reads the argument of any INFO. It is an InterestCheck only if `account` or `replay` is set.

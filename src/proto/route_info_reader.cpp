@@ -103,6 +103,9 @@ constexpr Member<RouteInfo> kInfoMembers[] = {
     {"martlet_store", kInfo, &RouteInfo::martlet_store},
     {"martlet_version", kInfo, &RouteInfo::martlet_version},
     {"martlet_notice", kInfo, &RouteInfo::martlet_notice},
+    {"martlet_introduces", kInfo, &RouteInfo::martlet_introduces},
+    {"martlet_hosts", kInfo, &RouteInfo::martlet_hosts},
+    {"martlet_narrowed", kInfo, &RouteInfo::martlet_narrowed},
 };
 
 constexpr Member<InterestCheck> kCheckMembers[] = {

@@ -16,6 +16,7 @@
 #include "handover/rollback.h"
 #include "ops/log_options.h"
 #include "ops/notify.h"
+#include "server/peer_check.h"
 #include "server/server.h"
 #include "shard/stream/open_store.h"
 #include "transport/pem_files.h"
@@ -47,7 +48,7 @@ Start ReadStart(handover::Reader& record) {
 }
 
 // All that could make the start or the reload after it fail, as far as another process can tell.
-absl::Status CheckTakeOver(Start start) {
+absl::Status CheckTakeOver(Start start, handover::Reader& record) {
   const auto about = [](const char* what, const absl::Status& status) {
     return absl::FailedPreconditionError(what + std::string(status.message()));
   };
@@ -55,11 +56,19 @@ absl::Status CheckTakeOver(Start start) {
   running.resolver.preload.clear();
   const std::string& argv0 = start.program.arguments.front();
   session::Listeners listeners;
+  std::optional<Options> reloaded;
   if (!start.invocation.config_file.empty()) {
     config::SystemEnvironment environment(std::chrono::milliseconds(100));
-    const auto next =
-        control::Reloader(start.invocation, argv0, start.digest, environment).Read(running);
+    auto next = control::Reloader(start.invocation, argv0, start.digest, environment).Read(running);
     if (!next.ok()) return about("the configuration cannot be reloaded: ", next.status());
+    reloaded = std::move(next->options);
+  }
+  for (const auto port : {config::ServerPort::kRoutes, config::ServerPort::kGateways}) {
+    // A guarded port has judged its connections, and strangers that wait at it must not hold up
+    // an upgrade.
+    if (record.Flag()) continue;
+    absl::Status peers = CheckConnectedServers(port, reloaded ? *reloaded : running);
+    if (!peers.ok()) return peers;
   }
   const transport::KeptPemFiles kept(start.files);
   if (const absl::Status read = session::ReadCertificates(running, listeners, /*fetches=*/false);
@@ -122,7 +131,8 @@ int RunInRole(const char* variable, char* const* argv) {
   Successor successor(*role);
   Start start = ReadStart(successor.record());
   if (role->kind == Role::Kind::kCheck) {
-    if (const absl::Status status = CheckTakeOver(std::move(start)); !status.ok())
+    if (const absl::Status status = CheckTakeOver(std::move(start), successor.record());
+        !status.ok())
       Successor::GiveUp(std::string(status.message()));
     std::printf("%s%s%s%s\n", std::string(handover::kCheckPassed).c_str(), kVersion,
                 std::string(handover::kCheckFeatures).c_str(),

@@ -39,8 +39,10 @@ std::vector<Node*> AddCluster(Deployment& deployment, const char* name, int size
         node->host.Address(), kClientPort, kMonitorPort, chance.Between(1, 3));
     if (size == 1) continue;
     node->config += absl::Substitute(
-        "cluster {name: $0, listen: \"$1:6222\", routes: $2, pool_size: $3, compression: $4}\n",
-        name, node->host.Address(), routes, pool_size, compression);
+        "cluster {name: $0, listen: \"$1:6222\", routes: $2, pool_size: $3, compression: $4$5}\n",
+        name, node->host.Address(), routes, pool_size, compression,
+        // Where clients need logins, the members then admit each other on the word of the seed.
+        has_seed && node == seed ? ", allow_unlisted: true" : "");
   }
   return members;
 }

@@ -32,6 +32,11 @@ ClusterPort::ClusterPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                                       base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
       links_(shared.placement.open_shards()),
+      doorman_(config::ServerPort::kRoutes, settings_.is_guarded, loop, timers, shared.log,
+               {.guests = [this] { return mesh_.guests(); },
+                .admit = [this](base::UniqueFd fd) { Sort(std::move(fd)); },
+                .expel = [this](const std::string& address,
+                                const std::string& why) { Expel(address, why); }}),
       sorter_(timers, {.route = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
                        .raft = [this](base::UniqueFd fd,
                                       unsigned shard) { AdmitForStreams(std::move(fd), shard); }}),
@@ -60,6 +65,7 @@ void ClusterPort::Suspend() {
   suspended_ = true;
   retry_.Disarm();
   acceptor_.Stop();
+  doorman_.Stop();
   sorter_.Clear();
   mesh_.Suspend(timers_.now(), actions_);
   PerformAll();
@@ -103,7 +109,15 @@ void ClusterPort::Resume() {
 // Links ------------------------------------------------------------------------------------------
 
 void ClusterPort::OnAccepted(base::UniqueFd fd) {
-  if (stopping_ || suspended_) return;
+  if (!stopping_ && !suspended_) doorman_.Receive(std::move(fd));
+}
+
+void ClusterPort::Expel(const std::string& address, const std::string& why) {
+  mesh_.Expel(address, why, timers_.now(), actions_);
+  PerformAll();
+}
+
+void ClusterPort::Sort(base::UniqueFd fd) {
   const bool may_be_raft = base::MonotonicNanoseconds() < shared_.expects_raft_until_ns;
   may_be_raft ? sorter_.Add(std::move(fd)) : Admit(std::move(fd));
 }
@@ -208,9 +222,14 @@ void ClusterPort::OnTimer() {
 }
 
 void ClusterPort::Reload(cluster::Settings settings) {
+  // These have passed the door, and are no links yet that could be judged again.
+  if (settings.is_guarded &&
+      (!settings_.is_guarded || settings.routes.size() < settings_.routes.size()))
+    sorter_.Clear();
   settings_ = settings;
   mesh_.Reload(std::move(settings), timers_.now(), actions_);
   PerformAll();
+  doorman_.SetGuarded(settings_.is_guarded);
 }
 
 void ClusterPort::EnterLameDuck() {
@@ -225,6 +244,7 @@ void ClusterPort::Stop() {
   retry_.Disarm();
   timer_.Disarm();
   acceptor_.Stop();
+  doorman_.Stop();
   sorter_.Clear();
   if (verdicts_.in_flight()) loop_.Cancel(verdicts_);
   listen_fd_.Reset();
@@ -285,6 +305,7 @@ void ClusterPort::PerformAll() {
       std::visit(Performer{*this}, action);
     }
   }
+  doorman_.Review(mesh_.TakeDoubtful());
   if (changed_ && !stopping_) changed_();
   const uint64_t due = mesh_.NextTimer();
   timer_.Disarm();

@@ -10,6 +10,7 @@
 #include "base/unique_fd.h"
 #include "cluster/mesh.h"
 #include "control/peer/connector.h"
+#include "control/peer/doorman.h"
 #include "control/peer/links.h"
 #include "control/peer/route_sorter.h"
 #include "control/peer/server_passwords.h"
@@ -51,15 +52,13 @@ class ClusterPort {
   void EnterLameDuck();
   /// Stops accepting and connecting. The shards close the links.
   void Stop();
-  bool closed() const {
-    return stopping_ && !acceptor_.active() && !verdicts_.in_flight() && connector_.closed();
-  }
+  bool closed() const { return stopping_ && !verdicts_.in_flight() && is_idle(); }
   /// Call it at the end of a turn.
   void Reap() { connector_.Reap(); }
 
   /// For an upgrade: accepts and dials no more. Connections wait in the socket's backlog.
   void Suspend();
-  bool is_idle() const { return !acceptor_.active() && connector_.closed(); }
+  bool is_idle() const { return !acceptor_.active() && connector_.closed() && doorman_.closed(); }
   /// Without the listening socket. REQUIRES: Suspend().
   void Export(handover::Writer& out) const;
   /// Before Open(). It sends nothing.
@@ -81,6 +80,8 @@ class ClusterPort {
 
   void Resume();
   void OnAccepted(base::UniqueFd fd);
+  void Sort(base::UniqueFd fd);
+  void Expel(const std::string& address, const std::string& why);
   void AdmitForStreams(base::UniqueFd fd, unsigned stream_shard);
   void Admit(base::UniqueFd fd);
   void LogAcceptError(int error, uint64_t pause_ms) const;
@@ -119,6 +120,7 @@ class ClusterPort {
   bool suspended_ = false;  // until Open() in the next binary
   bool refusing_ = false;   // for a short time: see cluster::RefuseRoutes
   uint64_t refusal_left_ms_ = 0;
+  Doorman doorman_;
   RouteSorter sorter_;
   shard::Acceptor acceptor_;
   io::Operation verdicts_ = io::Operation::Bind<&ClusterPort::OnVerdicts>(this);

@@ -37,6 +37,11 @@ GatewayPort::GatewayPort(shard::Shared& shared, io::Loop& loop, base::TimerWheel
                                       base::UniqueFd fd) { OnConnected(action, std::move(fd)); },
                   .failed = [this](const cluster::DialFailed& failure) { Handle(failure); }}),
       links_(shared.placement.open_shards()),
+      doorman_(config::ServerPort::kGateways, gateways_.settings().is_guarded, loop, timers,
+               shared.log,
+               {.guests = [this] { return gateways_.guests(); },
+                .admit = [this](base::UniqueFd fd) { Admit(std::move(fd)); },
+                .expel = {}}),
       acceptor_(kGatewayAcceptPauseMs,
                 {.accepted = [this](base::UniqueFd fd) { OnAccepted(std::move(fd)); },
                  .failed =
@@ -107,10 +112,16 @@ void GatewayPort::LogAddress() const {
 
 void GatewayPort::Reload(const session::ServerSettings& settings) {
   const std::string before = url();
+  const bool was_guarded = gateways_.settings().is_guarded;
   TakeTls(settings);
   gateways_.Reload(GatewaySettingsOf(settings, port_), timers_.now(), actions_);
+  const bool is_guarded = gateways_.settings().is_guarded;
+  // The links of this host stay if there are no others.
+  if (is_guarded && !was_guarded && !std::ranges::all_of(links_.Addresses(), base::IsLoopback))
+    gateways_.StartOver(timers_.now(), actions_);
   if (url() != before) LogAddress();
   PerformAll();
+  doorman_.SetGuarded(is_guarded);
 }
 
 void GatewayPort::Stop() {
@@ -118,6 +129,7 @@ void GatewayPort::Stop() {
   PerformAll();
   stopping_ = true;
   acceptor_.Stop();
+  doorman_.Stop();
   if (verdicts_.in_flight()) loop_.Cancel(verdicts_);
   listen_fd_.Reset();
   connector_.Stop();
@@ -128,6 +140,7 @@ void GatewayPort::Stop() {
 void GatewayPort::Suspend() {
   suspended_ = true;
   acceptor_.Stop();
+  doorman_.Stop();
   gateways_.Suspend(actions_);
   PerformAll();
   connector_.Stop();
@@ -157,6 +170,10 @@ void GatewayPort::OnMeshChanged() {
 }
 
 void GatewayPort::OnAccepted(base::UniqueFd fd) {
+  if (!stopping_ && !suspended_) doorman_.Receive(std::move(fd));
+}
+
+void GatewayPort::Admit(base::UniqueFd fd) {
   if (stopping_ || suspended_ || links_.size() >= kLinksMax) return;
   base::SocketAddress address;
   if (::getpeername(fd.get(), address.get(), &address.length) != 0) return;
@@ -237,6 +254,7 @@ void GatewayPort::PerformAll() {
     }
   }
   is_performing_ = false;
+  doorman_.OnChange();
   const uint64_t due = gateways_.NextTimer();
   timer_.Disarm();
   if (due != UINT64_MAX) timers_.Arm(timer_, due - std::min(due, timers_.now()));

@@ -11,6 +11,7 @@
 #include "base/unique_fd.h"
 #include "control/peer/cluster_port.h"
 #include "control/peer/connector.h"
+#include "control/peer/doorman.h"
 #include "control/peer/links.h"
 #include "control/peer/server_passwords.h"
 #include "delivery/shard_outbox.h"
@@ -57,7 +58,7 @@ class GatewayPort {
 
   /// For an upgrade: accepts and dials no more. Connections wait in the socket's backlog.
   void Suspend();
-  bool is_idle() const { return !acceptor_.active() && connector_.closed(); }
+  bool is_idle() const { return !acceptor_.active() && connector_.closed() && doorman_.closed(); }
   /// Without the listening socket. REQUIRES: Suspend().
   void Export(handover::Writer& out) const;
   /// Before Open(). It sends nothing.
@@ -78,6 +79,7 @@ class GatewayPort {
   void LogAddress() const;
   void OnMeshChanged();
   void OnAccepted(base::UniqueFd fd);
+  void Admit(base::UniqueFd fd);
   void OnConnected(const cluster::Connect& action, base::UniqueFd fd);
   gateway::LinkId Adopt(base::UniqueFd fd, const cluster::Endpoint& remote,
                         shard::GatewayDial* dial);
@@ -105,6 +107,7 @@ class GatewayPort {
   bool stopping_ = false;
   bool suspended_ = false;
   bool is_performing_ = false;
+  Doorman doorman_;
   shard::Acceptor acceptor_;
   io::Operation verdicts_ = io::Operation::Bind<&GatewayPort::OnVerdicts>(this);
   base::Timer timer_ = base::Timer::Bind<&GatewayPort::OnTimer>(this);

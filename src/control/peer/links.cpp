@@ -33,6 +33,13 @@ std::vector<cluster::LinkId> Links::Ids() const {
   return ids;
 }
 
+std::vector<std::string> Links::Addresses() const {
+  std::vector<std::string> addresses;
+  addresses.reserve(links_.size());
+  for (const auto& [id, link] : links_) addresses.push_back(link.remote.ip);
+  return addresses;
+}
+
 void Links::Export(handover::Writer& out) const {
   const handover::Writer::Group group(out);
   for (const auto& [id, link] : links_) {

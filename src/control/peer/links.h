@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <vector>
 
 #include <absl/container/flat_hash_map.h>
@@ -38,6 +39,8 @@ class Links {
   }
   size_t size() const { return links_.size(); }
   std::vector<cluster::LinkId> Ids() const;
+  /// Of the other ends.
+  std::vector<std::string> Addresses() const;
 
   void Export(handover::Writer& out) const;
   void Import(handover::Reader& in);

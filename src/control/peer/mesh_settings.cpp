@@ -7,6 +7,7 @@
 #include "base/advertised_address.h"
 #include "base/net_address.h"
 #include "base/url.h"
+#include "config/server_ports.h"
 #include "delivery/accounts.h"
 #include "subject/supercluster.h"
 
@@ -76,6 +77,7 @@ cluster::Settings SettingsOf(const session::ServerSettings& server, const std::s
   settings.password_is_hashed = auth::IsBcrypt(from.password);
   settings.maps_certificates = from.tls.maps_to_user;
   settings.checks_known_urls = from.tls.checks_known_urls;
+  settings.is_guarded = config::IsGuarded(config::ServerPort::kRoutes, options);
   settings.auth_timeout = std::chrono::duration_cast<std::chrono::milliseconds>(from.auth_timeout);
   settings.import = ListsOf(from.import);
   settings.exports = ListsOf(from.exports);
@@ -107,6 +109,7 @@ gateway::Settings GatewaySettingsOf(const session::ServerSettings& server, uint1
           .options = options.gateway,
           .address = GatewayAddress(options.gateway, port),
           .password_is_hashed = auth::IsBcrypt(options.gateway.password),
+          .is_guarded = config::IsGuarded(config::ServerPort::kGateways, options),
           .has_store = options.jetstream.enabled,
           .shares_streams = subject::SharesStreams(options),
           .has_routes = options.cluster.port != 0 && !options.cluster.routes.empty(),

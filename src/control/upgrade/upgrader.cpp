@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "config/server_ports.h"
 #include "config/tuning_keys.h"
 #include "control/control_shard.h"
 
@@ -96,6 +97,8 @@ void Upgrader::BeginCheck() {
   phase_ = Phase::kChecking;
   handover::Writer fields;
   ExportStart(fields);
+  for (const auto port : {config::ServerPort::kRoutes, config::ServerPort::kGateways})
+    fields.Flag(config::IsGuarded(port, control_.options()));
   absl::StatusOr<std::unique_ptr<handover::NextBinary>> next =
       handover::NextBinary::Check(program_, fields);
   if (!next.ok()) return Finish(next.status());

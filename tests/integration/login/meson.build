@@ -7,6 +7,13 @@ test('password-queue', python3, args: pytest + files('test_password_queue.py'), 
 
 test('revocation', python3, args: pytest + files('test_revocation.py'), suite: 'integration')
 
+foreach part : ['1/2', '2/2']
+  test('guarded-ports-' + part.split('/')[0], python3,
+    args: pytest + ['--part', part, '-m', 'not reference', files('test_guarded_ports.py')], suite: 'integration')
+endforeach
+test('guarded-ports-reference', python3, args: pytest + ['-m', 'reference', files('test_guarded_ports.py')],
+  suite: 'interop')
+
 # The sanitizers take a sample of these matrices.
 foreach name : ['identities', 'secret_rotation']
   foreach part : sanitizer == 'none' ? ['1/3', '2/3', '3/3'] : ['1/7']

@@ -9,6 +9,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
     'groups': ['test_release_groups.py', 'test'],
     'logins': ['test_release_logins.py', 'test'],
     'old-blocks': ['test_release_old_blocks.py', 'test'],
+    'ports': ['test_release_ports.py', 'test'],
     'mqtt': ['test_release_mqtt.py', 'test'],
   }
   if has_replication

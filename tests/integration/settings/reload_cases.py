@@ -231,6 +231,7 @@ CASES = {
         "write_deadline": (None, '"5s"', p.varz("cluster", "write_deadline")),
         "write_timeout": (None, "close", p.varz("cluster", "write_timeout")),
         "accept_after_mesh": (None, '"5s"', "AcceptAfterMesh"),
+        "allow_unlisted": (None, True, p.published),
     },
     "gateway": {
         "name": (None, "h", "Gateway name"),
@@ -248,6 +249,7 @@ CASES = {
         "ping_max": (None, 5, p.published),
         "write_deadline": (None, '"5s"', p.published),
         "write_timeout": (None, "close", p.published),
+        "allow_unlisted": (None, True, p.published),
     },
     "gateway.gateways": {
         "name": (None, "i", p.published),

@@ -19,6 +19,7 @@ FEATURE_TEXTS = {
     "work queues": b"martlet.order_by",
     "offloading": b"martlet.offload_recall",
     "manifests": b"claim-manifest",
+    "guarded ports": b"allow_unlisted",
 }
 
 

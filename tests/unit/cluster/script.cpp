@@ -45,6 +45,11 @@ std::string ShownInfo(const proto::RouteInfo& info) {
   }
   if (!info.martlet_streams.empty()) return "INFO streams=" + info.martlet_streams;
   if (!info.martlet_notice.empty()) return "INFO notice";
+  if (info.martlet_introduces) {
+    std::string text = info.martlet_narrowed ? "INFO fewer hosts" : "INFO hosts";
+    for (const std::string& host : info.martlet_hosts) text += " " + host;
+    return text;
+  }
   std::string text = "INFO";
   if (info.server_id != "ID_A") text += " of " + info.server_id;
   if (!info.compression.empty()) text += " " + info.compression;
@@ -198,9 +203,8 @@ void Script::Start() {
   Note();
 }
 
-void Script::Accept(LinkId link) {
-  Give(Accepted{.link = link,
-                .remote = {.ip = "127.0.0.1", .port = static_cast<uint16_t>(50000 + link)}});
+void Script::Accept(LinkId link, const std::string& from) {
+  Give(Accepted{.link = link, .remote = {.ip = from, .port = static_cast<uint16_t>(50000 + link)}});
 }
 
 void Script::Dialed(LinkId link) {

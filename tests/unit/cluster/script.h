@@ -47,7 +47,7 @@ class Script {
   explicit Script(Settings settings, uint64_t seed = 1);
 
   void Start();
-  void Accept(LinkId link);
+  void Accept(LinkId link, const std::string& from = "127.0.0.1");
   /// The oldest Connect that waits succeeds, or fails.
   void Dialed(LinkId link);
   void DialFails(
