@@ -10,6 +10,7 @@
 
 #include "base/exceptions.h"
 #include "base/out_of_memory.h"
+#include "base/redaction.h"
 #include "base/standard_streams.h"
 #include "config/system_environment.h"
 #include "ops/hidden_arguments.h"
@@ -26,7 +27,8 @@ int Run(std::span<char* const> argv) {
   auto prepared = martlet::server::Prepare(arguments, environment);
   if (const auto* exit = std::get_if<martlet::ops::ExitNow>(&prepared)) {
     std::fwrite(exit->out.data(), 1, exit->out.size(), stdout);
-    std::fwrite(exit->err.data(), 1, exit->err.size(), stderr);  // it may quote a NUL of the file
+    const std::string err = martlet::base::WithoutSecrets(exit->err);
+    std::fwrite(err.data(), 1, err.size(), stderr);  // it may quote a NUL of the file
     return exit->code;
   }
   auto& start = std::get<martlet::server::Start>(prepared);

@@ -7,6 +7,7 @@
 
 #include "base/exceptions.h"
 #include "base/log_writer.h"
+#include "base/redaction.h"
 
 namespace martlet::base {
 namespace {
@@ -38,7 +39,7 @@ Log::Log(std::unique_ptr<LogWriter> writer, const LogOptions& options)
 Log::~Log() = default;
 
 void Log::Write(LogLevel level, std::string_view text) {
-  if (enabled(level)) writer_->Append(level, text);
+  if (enabled(level)) writer_->Append(level, WithoutSecrets(text));
 }
 
 void Log::Printf(LogLevel level, const char* format, ...) {
@@ -51,11 +52,11 @@ void Log::Printf(LogLevel level, const char* format, ...) {
   char small[1024];
   const int size = std::vsnprintf(small, sizeof(small), format, arguments);
   if (size >= 0 && static_cast<size_t>(size) < sizeof(small)) {
-    writer_->Append(level, std::string_view(small, static_cast<size_t>(size)));
+    Write(level, std::string_view(small, static_cast<size_t>(size)));
   } else if (size >= 0) {
     std::string large(static_cast<size_t>(size), '\0');  // its own NUL takes vsnprintf's
     std::vsnprintf(large.data(), large.size() + 1, format, again);
-    writer_->Append(level, large);
+    Write(level, large);
   }
   va_end(again);
   va_end(arguments);

@@ -52,7 +52,7 @@ class Log {
   }
 
   /// Queues one line of any length, unless the level is off. Adds pid, time and label, and a
-  /// newline if it is missing. `text` is copied. Never waits for the disk.
+  /// newline if it is missing. `text` is copied, WithoutSecrets(). Never waits for the disk.
   void Write(LogLevel level, std::string_view text);
 
   /// The same in printf style. Formats only if the level is on.

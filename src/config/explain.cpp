@@ -6,6 +6,8 @@
 
 #include <absl/strings/str_cat.h>
 
+#include "base/redaction.h"
+#include "config/parser.h"
 #include "config/plan.h"
 #include "config/reading.h"
 
@@ -45,20 +47,9 @@ std::string FileSize(int64_t bytes) {
   return std::to_string(bytes) + unit;
 }
 
-std::string WithoutUserInfo(std::string url) {
-  const size_t at = url.rfind('@');
-  if (at == url.npos) return url;
-  const size_t scheme = url.find("://");
-  const size_t begin = scheme < at ? scheme + 3 : 0;
-  return url.replace(begin, at - begin, "[REDACTED]");
-}
-
 // `key` is in lower case.
 std::string FileValue(const std::string& key, const Value& value) {
-  if (key == "pass" || key == "password" || key == "alternate_password" || key == "token" ||
-      key == "default_sentinel" || key.ends_with("encryption_key")) {
-    return "\"[REDACTED]\"";
-  }
+  if (IsSecretKey(key)) return "\"[REDACTED]\"";
   std::string items;
   if (const Array* array = value.array()) {
     for (const Value& element : *array) {
@@ -79,7 +70,7 @@ std::string FileValue(const std::string& key, const Value& value) {
   if (text == nullptr) return value.text();
   if ((key == "nkey" || key == "seed") && text->starts_with('S')) return "\"[REDACTED]\"";
   const bool is_url = key == "routes" || key == "url" || key == "urls" || key == "resolver";
-  return FileString(is_url ? WithoutUserInfo(*text) : *text);
+  return FileString(is_url ? base::WithoutUserInfo(*text) : *text);
 }
 
 // For a value that is only known as text: a default, or one that follows from other keys.

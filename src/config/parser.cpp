@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "config/lexer.h"
+#include "config/reading.h"
 #include "config/runes.h"
 
 namespace martlet::config {
@@ -67,6 +68,7 @@ class Parser {
   };
 
   absl::Status Process(Item& item);
+  absl::Status WithoutSecret(const Item& item, const absl::Status& error) const;
   absl::Status Add(const Item& item, Value::Data data, size_t count = 1);
   absl::Status Store(Value value);
   absl::Status Close(const Item& item);
@@ -102,8 +104,19 @@ absl::StatusOr<Map> Parser::Parse() {
       return std::move(open_.front().map);
     }
     after_key = item.type == ItemType::kKey && item.text != "}";
-    if (absl::Status status = Process(item); !status.ok()) return status;
+    if (absl::Status status = Process(item); !status.ok()) return WithoutSecret(item, status);
   }
+}
+
+// The errors about numbers quote them, also those of a variable's value.
+absl::Status Parser::WithoutSecret(const Item& item, const absl::Status& error) const {
+  const bool is_about_number = item.type == ItemType::kInteger || item.type == ItemType::kFloat ||
+                               (item.type == ItemType::kVariable &&
+                                (error.message().find(" integer") != std::string_view::npos ||
+                                 error.message().find(" float '") != std::string_view::npos));
+  if (!is_about_number || keys_.empty() || !IsSecretKey(LowerCase(keys_.back().text))) return error;
+  return Invalid("the value of '" + keys_.back().text + "' on line " + std::to_string(item.line) +
+                 " begins like a number, but is none: put it in quotes");
 }
 
 absl::Status Parser::Process(Item& item) {
@@ -445,6 +458,11 @@ absl::StatusOr<Map> ParseFile(const std::string& path, Environment& environment,
                               const ParseLimits& limits, Problems* problems) {
   Session session{environment, limits, problems, 0, 0, {}, {}};
   return ParseSource(path, session);
+}
+
+bool IsSecretKey(std::string_view key) {
+  return key == "pass" || key == "password" || key == "alternate_password" || key == "token" ||
+         key == "default_sentinel" || key.ends_with("encryption_key");
 }
 
 }  // namespace martlet::config

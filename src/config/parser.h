@@ -29,4 +29,7 @@ struct ParseLimits {
 absl::StatusOr<Map> ParseFile(const std::string& path, Environment& environment,
                               const ParseLimits& limits = {}, Problems* problems = nullptr);
 
+/// Whether no message may show the value of `key`, which is in lower case.
+bool IsSecretKey(std::string_view key);
+
 }  // namespace martlet::config

@@ -81,6 +81,15 @@ void DecideByValues(const Row& row, Change& change) {
   if (change.reload != kHot) change.line.clear();
 }
 
+// The digests of show::Secret() tell a change, but whoever reads one can try out passwords.
+std::string WithoutDigests(std::string text) {
+  const std::string sample = show::Secret("x");
+  const std::string start = sample.substr(0, sample.find(':') + 1);
+  for (size_t at = 0; (at = text.find(start, at)) != text.npos;)
+    text.replace(at, sample.size(), "[REDACTED]");
+  return text;
+}
+
 void HideValues(Change& change) {
   for (std::string* text : {&change.before, &change.after}) {
     if (!text->empty()) *text = "[REDACTED]";
@@ -93,8 +102,9 @@ std::string Plan::Refusal() const {
   for (const Change& change : changes) {
     if (change.reload == kHot) continue;
     const std::string about = "config reload not supported for ";
-    if (!change.refusal.empty()) return about + change.refusal;
-    return about + std::string(change.option) + ": old=" + change.before + ", new=" + change.after;
+    if (!change.refusal.empty()) return about + WithoutDigests(change.refusal);
+    return about + std::string(change.option) +
+           WithoutDigests(": old=" + change.before + ", new=" + change.after);
   }
   return {};
 }
@@ -112,7 +122,7 @@ Plan Compare(const Described& running, const Options& wanted) {
     if (before == running.end()) continue;
     std::string after = row.text(wanted);
     if (before->second == after) continue;
-    std::string line = LineOf(row, after);
+    std::string line = WithoutDigests(LineOf(row, after));
     plan.changes.push_back(
         {row.key, row.option, row.reload, before->second, std::move(after), std::move(line)});
     if (row.refusal != nullptr) DecideByValues(row, plan.changes.back());

@@ -6,13 +6,14 @@
 #include "base/ascii.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/redaction.h"
 #include "base/url.h"
 
 namespace martlet::ops {
 
 std::string ApplyClusterUrl(const std::string& text, ClusterOptions& cluster) {
   const std::optional<base::Url> url = base::ParseUrl(base::WithScheme(text));
-  const std::string about = "parse " + base::GoQuote(text) + ": ";
+  const std::string about = "parse " + base::GoQuote(base::WithoutUserInfo(text)) + ": ";
   if (!url) {
     // Go takes no negative port, and here -1 is one that means something.
     const size_t random = text.rfind(":-1");
@@ -45,7 +46,8 @@ std::string ApplyRoutes(std::string_view text, ClusterOptions& cluster) {
     const std::string_view route = base::Trim(text.substr(0, end), " ");
     text.remove_prefix(std::min(end + 1, text.size()));
     const std::optional<base::Url> url = base::ParseUrl(base::WithScheme(route));
-    if (!url || url->host.empty()) return "error parsing route url " + base::GoQuote(route);
+    if (!url || url->host.empty())
+      return "error parsing route url " + base::GoQuote(base::WithoutUserInfo(std::string(route)));
     cluster.routes.push_back(url->String());
   }
   return {};

@@ -1,13 +1,17 @@
 #include "proto/connect_info.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <absl/status/statusor.h>
 
+#include "base/redaction.h"
 #include "json/reader.h"
+#include "json/writer.h"
 
 namespace martlet::proto {
 namespace {
@@ -103,77 +107,26 @@ const ConnectMember* FindMember(std::string_view name) {
   return nullptr;
 }
 
-// The reference finds secrets with regular expressions, so in bad JSON too. Here \s, \S and the
-// value group of those expressions.
-bool IsGoSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r' && c != '\v'); }
-bool IsWord(char c) {
-  return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || c == '_';
+// Those of clients, routes, gateways and leaf links that have texts or numbers, and no secret. An
+// unknown member may be a misspelt password.
+bool IsShownMember(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"account", "cluster", "compress_mode", "deny_pub", "domain", "export", "gateway", "import",
+       "lang", "name", "protocol", "remote_account", "server_id", "user", "version"});
+  return std::ranges::any_of(kNames,
+                             [&](std::string_view one) { return json::NameMatches(name, one); });
 }
 
-size_t SkipBlanks(std::string_view text, size_t at) {
-  while (at < text.size() && IsGoSpace(text[at])) ++at;
-  return at;
-}
-
-size_t SkipQuote(std::string_view text, size_t at) {
-  return at < text.size() && text[at] == '"' ? at + 1 : at;
-}
-
-/// The part of the text that is to be replaced.
-struct Span {
-  size_t begin;
-  size_t end;
-};
-
-// `"?\s*[:=]\s*"?([^",\r\n}]*)` at `at`, right behind a key.
-std::optional<Span> ValueBehindKey(std::string_view text, size_t at) {
-  at = SkipBlanks(text, SkipQuote(text, at));
-  if (at == text.size() || (text[at] != ':' && text[at] != '=')) return std::nullopt;
-  const size_t begin = SkipQuote(text, SkipBlanks(text, at + 1));
-  const size_t end = text.find_first_of("\",\r\n}", begin);
-  return Span{begin, end == text.npos ? text.size() : end};
-}
-
-// `(?:auth_token\S*?|pass\S*?)` and the value behind it, at `at`.
-std::optional<Span> SecretWithPrefix(std::string_view text, size_t at) {
-  const std::string_view rest = text.substr(at);
-  if (rest.starts_with("auth_token")) {
-    at += 10;
-  } else if (rest.starts_with("pass")) {
-    at += 4;
+void AppendShownValue(const json::Value& value, bool is_shown, std::string& out) {
+  if (value.kind == json::Kind::kNull) {
+    out += "null";
+  } else if (value.kind == json::Kind::kBool) {
+    out += value.boolean ? "true" : "false";
+  } else if (is_shown && value.kind != json::Kind::kString) {
+    out += value.text;
   } else {
-    return std::nullopt;
+    json::AppendQuoted(is_shown ? value.text : base::kRedacted, out);
   }
-  for (;; ++at) {
-    if (const std::optional<Span> value = ValueBehindKey(text, at)) return value;
-    if (at == text.size() || IsGoSpace(text[at])) return std::nullopt;
-  }
-}
-
-// `(?:^|[^A-Za-z0-9_])"?\s*(?:proxy_sig|nkey|sig)` and the value behind it, the key at `at`.
-std::optional<Span> SecretWithExactName(std::string_view text, size_t at) {
-  if (at > 0 && IsWord(text[at - 1])) return std::nullopt;
-  for (const std::string_view key : {"proxy_sig", "nkey", "sig"}) {
-    if (text.substr(at).starts_with(key)) return ValueBehindKey(text, at + key.size());
-  }
-  return std::nullopt;
-}
-
-template <typename FindAt>
-std::string Redact(std::string_view text, FindAt find_at) {
-  std::string out;
-  size_t copied = 0;
-  for (size_t at = 0; at < text.size();) {
-    const std::optional<Span> secret = find_at(text, at);
-    if (!secret) {
-      ++at;
-      continue;
-    }
-    out += text.substr(copied, secret->begin - copied);
-    out += "[REDACTED]";
-    at = copied = secret->end;
-  }
-  return out.append(text.substr(copied));
 }
 
 }  // namespace
@@ -201,7 +154,23 @@ absl::Status ParseConnect(std::string_view text, ConnectInfo& merge_into) {
 }
 
 std::string RedactConnect(std::string_view text) {
-  return Redact(Redact(text, SecretWithPrefix), SecretWithExactName);
+  // A leaf node sends its token as a user name, too.
+  std::vector<std::string> tokens;
+  const absl::StatusOr<json::Kind> root =
+      json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
+        if (json::NameMatches(name, "auth_token")) tokens.emplace_back(value.text);
+      });
+  if (!root.ok() || *root != json::Kind::kObject) return std::string(base::kRedacted);
+  std::ranges::sort(tokens);
+  std::string out = "{";
+  (void)json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
+    if (out.size() > 1) out += ',';
+    json::AppendQuoted(name, out);
+    out += ':';
+    const bool is_token = std::binary_search(tokens.begin(), tokens.end(), value.text);
+    AppendShownValue(value, IsShownMember(name) && (value.text.empty() || !is_token), out);
+  });
+  return out + "}";
 }
 
 }  // namespace martlet::proto

@@ -52,9 +52,9 @@ struct ConnectInfo {
 /// checked.
 absl::Status ParseConnect(std::string_view text, ConnectInfo& merge_into);
 
-/// Returns `text` for the trace, with [REDACTED] for the values of all members auth_token*, pass*,
-/// nkey, sig and proxy_sig, even in invalid JSON. User and jwt stay, as in the reference
-/// (removeSecretsFromTrace).
+/// Returns the argument of any peer's CONNECT for the trace, as the parser reads it. It has
+/// [REDACTED] for each text or number that is not known to be harmless, and for the whole of a text
+/// that is no JSON object, in which nobody can tell where a secret ends.
 std::string RedactConnect(std::string_view text);
 
 }  // namespace martlet::proto

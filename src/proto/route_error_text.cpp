@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/go_text.h"
+#include "base/redaction.h"
 #include "proto/control_line.h"
 #include "proto/route_parser.h"
 
@@ -78,7 +79,7 @@ std::string GoList(std::string_view argument, RouteOpKind kind, std::string_view
 }
 
 std::string Quoted(const RouteErrorDetail& detail, std::string_view account) {
-  const std::string_view input = detail.input.substr(0, kInputBytesMax);
+  const std::string_view input = base::QuotablePart(detail.input.substr(0, kInputBytesMax));
   if (IsOfClients(detail.kind)) return GoQuote(input);
   const bool as_list =
       detail.error == RouteParseError::kSize ||
@@ -105,7 +106,8 @@ std::string RouteErrorText(const RouteErrorDetail& detail, std::string_view acco
       // The reference leaves out the last byte of a snippet that reaches the end of the input.
       if (snippet.size() < kSnippetBytes && !snippet.empty()) snippet.remove_suffix(1);
       return "Router parser ERROR, state=" + std::to_string(detail.state) +
-             ", i=" + std::to_string(detail.offset) + ": proto='" + GoQuote(snippet) + "...'";
+             ", i=" + std::to_string(detail.offset) + ": proto='" +
+             GoQuote(base::QuotablePart(snippet)) + "...'";
     }
     default: {
       std::string text(ReaderOf(detail.kind));
@@ -121,7 +123,7 @@ std::string LeafErrorText(const RouteErrorDetail& detail) {
   if (detail.error == RouteParseError::kControlLine) return RouteErrorText(detail);
   if (detail.error == RouteParseError::kUnknownOperation)
     return "Leafnode" + RouteErrorText(detail).substr(std::string_view("Router").size());
-  const std::string input = GoQuote(detail.input.substr(0, kInputBytesMax));
+  const std::string input = GoQuote(base::QuotablePart(detail.input.substr(0, kInputBytesMax)));
   const std::string bare = input.substr(1, input.size() - 2);
   if (detail.error == RouteParseError::kPayload) return "maximum payload exceeded: " + bare;
   const std::string_view reader = detail.kind == RouteOpKind::kLeafSub     ? "processLeafSub"

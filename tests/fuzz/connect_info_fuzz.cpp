@@ -72,12 +72,11 @@ void CheckConnect(std::string_view text) {
 
 void CheckRedaction(std::string_view text) {
   const std::string redacted = proto::RedactConnect(text);
-  bool names_secret = false;
-  for (const std::string_view word : {"pass", "auth_token", "sig", "nkey"}) {
-    names_secret = names_secret || text.find(word) != text.npos;
-  }
-  if (!names_secret) CHECK(redacted == text);
-  CHECK(redacted.size() <= 5 * text.size());
+  proto::ConnectInfo info;
+  if (!proto::ParseConnect(redacted, info).ok()) return;
+  for (const std::string& secret :
+       {info.pass, info.auth_token, info.nkey, info.sig, info.jwt, info.proxy_sig})
+    CHECK(secret.empty() || secret == "[REDACTED]");
 }
 
 }  // namespace

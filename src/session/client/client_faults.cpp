@@ -4,6 +4,7 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "base/redaction.h"
 #include "json/reader.h"
 #include "session/client/client_refusals.h"
 #include "session/client/client_session.h"
@@ -43,7 +44,7 @@ std::string_view LogText(ParseError error) {
 // Source: docs/internals/spec/client-protocol.md sections 1, 2: which faults are told to the
 // client, and which only to the log.
 void CloseForParseError(ClientSession& client, const proto::ErrorDetail& detail) {
-  const std::string input = GoQuote(detail.input.substr(0, 512));
+  const std::string input = GoQuote(base::QuotablePart(detail.input.substr(0, 512)));
   // The reference reads frames and lines in one go.
   const CloseReason violation = client.identity().websocket() == nullptr
                                     ? CloseReason::kProtocolViolation
@@ -57,7 +58,7 @@ void CloseForParseError(ClientSession& client, const proto::ErrorDetail& detail)
       client.SendError("Unknown Protocol Operation");
       client.Log(LogLevel::kError, "Client parser ERROR, state=" + std::to_string(detail.state) +
                                        ", i=" + std::to_string(detail.offset) + ": proto='" +
-                                       GoQuote(snippet) + "...'");
+                                       GoQuote(base::QuotablePart(snippet)) + "...'");
       return client.Close(violation);
     }
     case ParseError::kControlLine: {

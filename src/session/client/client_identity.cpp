@@ -11,7 +11,8 @@ namespace {
 
 // What identifies the user, as the monitor shows it. Source: reference getRawAuthUser.
 std::string UserOf(const proto::ConnectInfo& info) {
-  if (!info.nkey.empty()) return info.nkey;
+  // A client may send its seed by mistake. No public key begins like one.
+  if (!info.nkey.empty()) return info.nkey.starts_with('S') ? "[REDACTED]" : info.nkey;
   if (!info.user.empty()) return info.user;
   return info.auth_token.empty() ? "" : "[REDACTED]";
 }

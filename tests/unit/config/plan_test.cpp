@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "config/show.h"
 #include "fake_environment.h"
 
 namespace martlet::config {
@@ -36,6 +37,15 @@ TEST(Plan, TellsOfTheTimeToLogInAsTheReferenceDoes) {
   const Plan plan = Compare(Options(), wanted);
   ASSERT_EQ(plan.changes.size(), 1U);
   EXPECT_EQ(plan.changes[0].line, "Reloaded: authorization timeout = 1.5");
+}
+
+TEST(Plan, KeepsTheDigestsOfPasswordsOutOfItsRefusal) {
+  const Plan plan = {.changes = {{.option = "A",
+                                  .reload = kRestart,
+                                  .before = "u " + show::Secret("a"),
+                                  .after = show::Secret("b") + " 2s"}}};
+  EXPECT_EQ(plan.Refusal(),
+            "config reload not supported for A: old=u [REDACTED], new=[REDACTED] 2s");
 }
 
 TEST(Plan, RefusesAnotherEncryptionKeyWithoutShowingIt) {

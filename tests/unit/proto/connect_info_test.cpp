@@ -104,47 +104,30 @@ TEST(ParseConnect, ErrorsReadLikeGos) {
   for (const Case& c : kCases) EXPECT_EQ(ErrorOf(c.text), c.error) << c.text;
 }
 
-// From the reference's log_test.go: TestRemovePassFromTrace, TestRemoveAuthTokenFromTrace,
-// TestRemoveAdditionalAuthFieldsFromTrace.
-TEST(RedactConnect, AgreesWithTheReference) {
-  struct Case {
-    std::string_view text;
-    std::string_view redacted;
-  };
-  constexpr Case kCases[] = {
-      {R"({"user":"derek","pass":"s3cr3t"})", R"({"user":"derek","pass":"[REDACTED]"})"},
-      {R"({"user":"s3cr3t","auth_token":  "s3cr3t"})",
-       R"({"user":"s3cr3t","auth_token":  "[REDACTED]"})"},
-      {R"({"auth_token":""})", R"({"auth_token":"[REDACTED]"})"},
-      {R"({"auth_token":"     "})", R"({"auth_token":"[REDACTED]"})"},
-      {R"({"auth_token":    "s3cr3t"     })", R"({"auth_token":    "[REDACTED]"     })"},
-      {R"({"auth_token":"s3cr3t",})", R"({"auth_token":"[REDACTED]",})"},
-      {"{auth_token:s3cr3t ,   password =  s3cr3t}",
-       "{auth_token:[REDACTED],   password =  [REDACTED]}"},
-      {"{user = hello, auth_token =  s3cr3t}", "{user = hello, auth_token =  [REDACTED]}"},
-      {"{auth_token:s3cr3t\r\n", "{auth_token:[REDACTED]\r\n"},
-      {R"({"auth_token":"secret password which is very long",})",
-       R"({"auth_token":"[REDACTED]",})"},
-      {R"({"auth_token":"A","auth_token":"B","pass":"B","password":"C"})",
-       R"({"auth_token":"[REDACTED]","auth_token":"[REDACTED]","pass":"[REDACTED]","password":"[REDACTED]"})"},
-      {R"({auth_token = "A",pass= "B",password ="C"})",
-       R"({auth_token = "[REDACTED]",pass= "[REDACTED]",password ="[REDACTED]"})"},
-      {R"({"pass":5,"jwt":"j"})", R"({"pass":[REDACTED],"jwt":"j"})"},
-      {R"({"sig":"signature","user":"foo"})", R"({"sig":"[REDACTED]","user":"foo"})"},
-      {R"({"nkey":"nkey","user":"foo"})", R"({"nkey":"[REDACTED]","user":"foo"})"},
-      {R"({"proxy_sig":"a","sig":"b"})", R"({"proxy_sig":"[REDACTED]","sig":"[REDACTED]"})"},
-      {R"({"sig":"a","proxy_sig":"b"})", R"({"sig":"[REDACTED]","proxy_sig":"[REDACTED]"})"},
-      {R"({"name":"foo sig:bar","sig":"REAL"})",
-       R"({"name":"foo sig:[REDACTED]","sig":"[REDACTED]"})"},
-      {"sig=abc\r\n", "sig=[REDACTED]\r\n"},
-      {R"({"name":"unterminated,"sig":"abc"})", R"({"name":"unterminated,"sig":"[REDACTED]"})"},
-      {R"({"design":"x","a_sig":"y","passive":"z"})",
-       R"({"design":"x","a_sig":"y","passive":"[REDACTED]"})"},
-      {"", ""},
-      {"pass", "pass"},
-      {"pass:", "pass:[REDACTED]"},
-  };
-  for (const Case& c : kCases) EXPECT_EQ(RedactConnect(c.text), c.redacted);
+TEST(RedactConnect, ShowsOnlyWhatIsKnownToBeHarmless) {
+  EXPECT_EQ(RedactConnect(R"({"user":"u", "verbose":true,"protocol":1,"deny_pub":["a"],"x":null})"),
+            R"({"user":"u","verbose":true,"protocol":1,"deny_pub":["a"],"x":null})");
+  for (const std::string name :
+       {"pass", "PASS", "auth_token", "nkey", "sig", "proxy_sig", "jwt", "pw"}) {
+    const std::string start = "{\"" + name + "\":";
+    for (const char* const value : {R"("a\",}b")", "1234", R"({"name":"a"})"})
+      EXPECT_EQ(RedactConnect(start + value + "}"), start + R"("[REDACTED]"})");
+  }
+}
+
+TEST(RedactConnect, ReadsNamesAsTheParserDoes) {
+  EXPECT_EQ(RedactConnect(R"({"p\u0061ss":"a","pass":"b","NAME":"n"})"),
+            R"({"pass":"[REDACTED]","pass":"[REDACTED]","NAME":"n"})");
+}
+
+TEST(RedactConnect, HidesATokenThatIsAlsoSentAsTheUser) {
+  EXPECT_EQ(RedactConnect(R"({"user":"t","auth_token":"t"})"),
+            R"({"user":"[REDACTED]","auth_token":"[REDACTED]"})");
+}
+
+TEST(RedactConnect, HidesAllOfWhatIsNoObject) {
+  for (const char* const text : {R"({"name":"open,"sig":"abc"})", "pass=a", R"("a")", ""})
+    EXPECT_EQ(RedactConnect(text), "[REDACTED]");
 }
 
 }  // namespace

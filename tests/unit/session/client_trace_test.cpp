@@ -113,14 +113,14 @@ TEST(ClientTrace, ASubscriberWithoutHeadersGetsNoneToTrace) {
 TEST(ClientTrace, SecretsOfConnectAreNotShown) {
   World world(1, Tracing());
   world.Connect(0, R"("user":"u","pass":"secret1","auth_token":"secret2","nkey":"secret3",)"
-                   R"("sig":"secret4","proxy_sig":"secret5","jwt":"shown","name":"n")");
+                   R"("sig":"secret4","proxy_sig":"secret5","jwt":"secret6","name":"n")");
   const Texts traces = Traces(world);
   ASSERT_FALSE(traces.empty());
   EXPECT_EQ(traces[0].find("secret"), std::string::npos) << traces[0];
   EXPECT_NE(traces[0].find(R"("user":"u","pass":"[REDACTED]","auth_token":"[REDACTED]")"),
             std::string::npos)
       << traces[0];
-  EXPECT_NE(traces[0].find(R"("jwt":"shown","name":"n")"), std::string::npos) << traces[0];
+  EXPECT_NE(traces[0].find(R"("jwt":"[REDACTED]","name":"n")"), std::string::npos) << traces[0];
 }
 
 }  // namespace
