@@ -64,7 +64,7 @@ groups:
         expr: martlet_stuck_consumers{cause!="dead_letters_failing"} > 0
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "{{ $value }} consumers on {{ $labels.instance }} have {{ $labels.cause }}; martlet diagnose names the keys"}
+        annotations: {summary: "{{ $value }} consumers on {{ $labels.instance }} have {{ $labels.cause }}; martlet diagnose names the sequences"}
       - alert: MartletDeadLettersFailing
         expr: martlet_stuck_consumers{cause="dead_letters_failing"} > 0
         for: 2m

@@ -1,4 +1,4 @@
-// Which subject fills the output of each client that is behind. Pure.
+// Which subscription's subject fills the output of each client that is behind. Pure.
 #pragma once
 
 #include <cstdint>

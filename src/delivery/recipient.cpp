@@ -51,10 +51,9 @@ void Recipient::DeliverShared(const Subscription& subscription, const Message& m
   const size_t pending = outbound().pending_bytes();
   if (pending > kBacklogBytes && (backlog_ms() >= kBehindMs || pending > kBurstBytes))
       [[unlikely]] {
-    core_.backlog_subjects.Note(
-        id_, backlog_episode(),
-        message.shown_subject.empty() ? message.subject : message.shown_subject,
-        bytes + message.count);
+    // Not the message's subject, which may contain a key, and would show on the monitoring port.
+    if (const subject::Filter* const filter = subscription.owner().filter)
+      core_.backlog_subjects.Note(id_, backlog_episode(), filter->text(), bytes + message.count);
   }
   AfterAppend();
 }

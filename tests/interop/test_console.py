@@ -14,7 +14,7 @@ from leaf_nodes import Nodes, remote
 from observed import HOSTILE, log_in, slow_consumer, start_cluster, steady_load
 from replicated import accounts
 from roaming_client import RoamingClient
-from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
+from stuck_queues import add_idle_consumers, block_key, publish_many, terminate_without_a_target
 from superclusters import Stage, url
 
 VIEWS = ("overview", "cluster", "connections", "streams", "storage", "diagnoses", "hour")
@@ -114,7 +114,7 @@ def test_each_view_under_load_with_a_slow_consumer_and_a_killed_member(browser, 
         wait_for(lambda: browser.text(".card:nth-child(2) td:nth-child(2)")[0] in "123456789", "a lag")
         with slow_consumer(first, "ticker") as slow:
             browser.open("diagnoses")
-            browser.wait_for(f"Client {slow.info['client_id']} ", "prices.eur", "The client is slow",
+            browser.wait_for(f"Client {slow.info['client_id']} ", "prices.*", "The client is slow",
                              selector="[data-kind=slow_consumer]")
             with log_in(first, name=HOSTILE):
                 browser.open("connections")
@@ -237,7 +237,7 @@ def test_the_page_of_a_consumer_says_why_it_is_stuck(browser, server):
     browser.follow("S")
     browser.wait_for("orders|121|Key blocked|120|120|", "|mail|8|Dead letters fail|", selector="td")
     browser.follow("orders")
-    browser.wait_for("Key blocked.", "held 120", "Largest key" + SHOWN_KEY.replace("\u202e", "\\u{202e}"))
+    browser.wait_for("Key blocked.", "held 120", "Held by the largest key120")
     browser.check_looks("held")
     assert browser.driver.get_log("browser") == []
 

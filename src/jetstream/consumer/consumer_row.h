@@ -13,8 +13,7 @@ struct OrderRow {
   uint64_t held = 0;    // messages that wait for their key; ConsumerRow::undelivered includes them
   uint64_t window = 0;  // with so many held, the consumer reads no further
   uint64_t keys = 0;    // that have an unfinished message
-  // The key with the most held messages, at most a second ago. Publishers choose its text.
-  std::string largest_key;
+  // The key with the most held messages, at most a second ago. Its text is an application's data.
   uint64_t largest_held = 0;
   uint64_t blocking_sequence = 0;    // its oldest unfinished message
   uint64_t blocking_deliveries = 0;  // of that one

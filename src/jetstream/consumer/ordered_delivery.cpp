@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "base/simulator_hooks.h"
 #include "jetstream/consumer/consumer_row.h"
-#include "jetstream/consumer/dead_letter_copy.h"
 #include "jetstream/stream/stream.h"
 
 namespace martlet::jetstream {
@@ -80,7 +79,6 @@ void OrderedDelivery::FillRow(OrderRow& row) const {
   row.held = keys_.held();
   row.keys = keys_.busy_keys();
   if (row.held == 0) return;
-  row.largest_key = largest_text_;
   row.largest_held = std::min(largest_.held, row.held);
   row.blocking_sequence = largest_.oldest;
   if (acks_.state().IsPending(largest_.oldest))
@@ -232,14 +230,7 @@ void OrderedDelivery::WantSurvey() {
   if (!survey_timer_.armed()) context_.timers.Arm(survey_timer_, kSurveyMs);
 }
 
-void OrderedDelivery::Survey() {
-  constexpr size_t kTextBytesMax = 128;
-  const KeyHash before = std::exchange(largest_, keys_.LargestBacklog()).key;
-  if (largest_.key == before && !largest_text_.empty()) return;
-  bool is_unreadable = false;
-  const std::string text(largest_.held == 0 ? "" : KeyText(largest_.first_held, is_unreadable));
-  largest_text_ = Excerpt(text, kTextBytesMax) + (text.size() > kTextBytesMax ? "..." : "");
-}
+void OrderedDelivery::Survey() { largest_ = keys_.LargestBacklog(); }
 
 // Whatever keeps a key busy must be able to end.
 void OrderedDelivery::CheckInvariants() const {

@@ -102,9 +102,8 @@ class OrderedDelivery {
   absl::btree_set<std::pair<int64_t, uint64_t>> lease_ends_;  // times and sequences
   Timer lease_timer_ = Timer::Bind<&OrderedDelivery::OnLeaseTimer>(this);
 
-  // Found in a turn, because a scrape may neither read the disk nor visit every key.
+  // Found in a turn, because a scrape may not visit every key.
   KeyOrder::Backlog largest_;
-  std::string largest_text_;
   Timer survey_timer_ = Timer::Bind<&OrderedDelivery::Survey>(this);
 };
 

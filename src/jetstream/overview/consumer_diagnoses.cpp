@@ -44,12 +44,7 @@ Diagnosis AboutConsumer(const ConsumerView& consumer, std::string_view kind, std
           .consumer = consumer.row.name};
 }
 
-std::string QuotedKey(const OrderRow& order) {
-  constexpr size_t kBytesMax = 128;
-  const std::string_view key = order.largest_key;
-  return base::GoQuote(key.substr(0, kBytesMax)) + (key.size() > kBytesMax ? "..." : "");
-}
-
+// The key itself is an application's data, and the monitoring port has no login.
 std::string BehindBlocker(const OrderRow& order) {
   return Plural(order.largest_held, "message") + " behind sequence " +
          std::to_string(order.blocking_sequence) +
@@ -78,8 +73,7 @@ Diagnosis FullWindow(const ConsumerView& consumer) {
   const OrderRow& order = *consumer.row.order;
   std::string text = ConsumerTitle(consumer) + " reads no further: its order window is full with " +
                      Plural(order.held, "held message") + ".";
-  if (order.largest_held > 0)
-    text += " The largest key is " + QuotedKey(order) + ", with " + BehindBlocker(order);
+  if (order.largest_held > 0) text += " The largest key has " + BehindBlocker(order);
   const bool is_one_key = order.largest_held > order.held / 2 && order.blocking_deliveries > 1;
   return AboutConsumer(
       consumer, kOrderWindowFull, std::move(text),
@@ -93,10 +87,10 @@ Diagnosis FullWindow(const ConsumerView& consumer) {
 
 Diagnosis BlockedKey(const ConsumerView& consumer) {
   const OrderRow& order = *consumer.row.order;
-  return AboutConsumer(consumer, kKeyBlocked,
-                       ConsumerTitle(consumer) + " is stuck on key " + QuotedKey(order) +
-                           ": it holds " + BehindBlocker(order),
-                       HowToUnblock(consumer.row));
+  return AboutConsumer(
+      consumer, kKeyBlocked,
+      ConsumerTitle(consumer) + " is stuck on a key: it holds " + BehindBlocker(order),
+      HowToUnblock(consumer.row));
 }
 
 Diagnosis FailingDeadLetters(const ConsumerView& consumer) {

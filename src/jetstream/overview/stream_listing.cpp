@@ -29,7 +29,6 @@ void WriteOrderRow(const OrderRow& order, json::Writer& json) {
   json.Member("window", order.window);
   json.Member("keys", order.keys);
   if (order.largest_held > 0) {
-    json.Member("largest_key", order.largest_key);
     json.Member("largest_held", order.largest_held);
     json.Member("blocking_seq", order.blocking_sequence);
     json.Member("blocking_deliveries", order.blocking_deliveries);

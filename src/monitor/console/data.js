@@ -14,7 +14,7 @@
  *   pending_bytes: number}} Link
  * @typedef {{name: string, state: string, configured: boolean, address: string, server?: string, inbound: number,
  *   rtt?: number, pending_bytes: number}} Gateway
- * @typedef {{by: string, window: number, keys: number, largest_key?: string, largest_held?: number,
+ * @typedef {{by: string, window: number, keys: number, largest_held?: number,
  *   blocking_seq?: number, blocking_deliveries?: number}} Order
  * @typedef {{on: string, stored: number, dropped: number, error?: string, failing_since?: string}} DeadLetters
  * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,

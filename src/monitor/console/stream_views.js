@@ -209,8 +209,7 @@ function orderCard({ order, num_held: held = 0 }) {
     ["Ordered by", order.by],
     ["Held", `${format.exact(held)} of at most ${format.exact(order.window)}`],
     ["Unfinished keys", format.exact(order.keys)],
-    ["Largest key", format.visible(order.largest_key ?? "")],
-    ["Its held messages", format.exactOrNothing(order.largest_held)],
+    ["Held by the largest key", format.exactOrNothing(order.largest_held)],
     ["Blocking sequence", format.exactOrNothing(order.blocking_seq)],
     ["Its deliveries", format.exactOrNothing(order.blocking_deliveries)],
   ]))];

@@ -2,7 +2,6 @@
 from roaming_client import HOUR_NS
 
 HOSTILE_KEY = '<img src=x onerror=alert(1)>"\\{a="b"}\x1b[2J\u202e'
-SHOWN_KEY = HOSTILE_KEY.replace("\x1b", " ")
 
 
 def publish_many(app, subject, count, headers=None):

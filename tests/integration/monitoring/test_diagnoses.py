@@ -52,7 +52,7 @@ def test_a_client_that_reads_nothing(start, backend):
         who = f'Client {slow.info["client_id"]} ({json.dumps(HOSTILE)}, 127.0.0.1:{slow.sock.getsockname()[1]}, '
         assert text.startswith(who + 'user "app", account APP) is ')
         assert 8 < float(re.search(r" is ([\d.]+) MiB behind", text)[1]) < 17
-        assert re.search(r'mostly on "prices.eur"\. The backlog began at \S+Z, \d+s ago\. The client is slow', text)
+        assert re.search(r'mostly on "prices\.\*"\. The backlog began at \S+Z, \d+s ago\. The client is slow', text)
         assert "SECRET" not in server.get("/diagz").body and "<img" not in server.get("/diagz").body
         slow.ping()
         wait_for(lambda: not diagnoses(server, "slow_consumer"), "it has caught up")

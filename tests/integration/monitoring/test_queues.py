@@ -8,7 +8,7 @@ from harness import Server, wait_for
 from observed import log_in, scrape, start_cluster, wait_for_diagnosis, wait_for_only
 from replicated import accounts
 from roaming_client import RoamingClient
-from stuck_queues import SHOWN_KEY, add_idle_consumers, block_key, publish_many, terminate_without_a_target
+from stuck_queues import add_idle_consumers, block_key, publish_many, terminate_without_a_target
 
 CONFIG = 'http: 127.0.0.1:-1\njetstream { store_dir: "{dir}/store", shards: 2 }\n' + accounts()
 
@@ -90,10 +90,10 @@ def test_stuck_consumers_are_diagnosed_on_each_member_until_they_go_on(cluster):
         blocked = wait_for_diagnosis(member, "key_blocked", "120 messages behind sequence 9")
         assert blocked["text"].endswith("delivered 3 times.")
         assert (blocked["account"], blocked["stream"], blocked["consumer"]) == ("APP", "S", "keyed")
-        assert "<img src=x" in blocked["text"] and blocked["text"].isprintable()
         failing = wait_for_diagnosis(member, "dead_letters_failing", "3 dying messages, and has stopped")
         assert failing["severity"] == "error" and "$DLQ.S.bad.>" in failing["fix"]
-        assert details(member, "S", "keyed")["order"]["largest_key"] == SHOWN_KEY
+        assert details(member, "S", "keyed")["order"]["blocking_seq"] == 9
+        assert "onerror" not in json.dumps([select(member), select(member, acc="APP", stream="S", consumer="keyed")])
         assert "SECRET" not in json.dumps(select(member, acc="APP", stream="S", consumer="bad"))
     leader = cluster.leader("S")
     series = scrape(leader)

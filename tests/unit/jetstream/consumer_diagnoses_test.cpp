@@ -32,7 +32,6 @@ ConsumerRow OrderedRow(uint64_t held, uint64_t deliveries) {
           .waiting = 1,
           .order = OrderRow{.held = held,
                             .window = 1000,
-                            .largest_key = "k",
                             .largest_held = held,
                             .blocking_sequence = 7,
                             .blocking_deliveries = deliveries}};
@@ -55,22 +54,21 @@ TEST(ConsumerDiagnoses, AKeyIsBlockedOnlyWithManyMessagesAndDeliveries) {
   EXPECT_EQ(CausesOfRow(OrderedRow(100, 3)), "key_blocked");
 }
 
-TEST(ConsumerDiagnoses, AFullWindowNamesTheLargestKey) {
+TEST(ConsumerDiagnoses, AFullWindowNamesTheMessageThatBlocksTheLargestKey) {
   const auto found = DiagnoseStuck(ViewOfRow(OrderedRow(1000, 4)));
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].text,
             "Consumer c of stream S (account APP) reads no further: its order window is full with "
-            "1000 held messages. The largest key is \"k\", with 1000 messages behind sequence 7, "
+            "1000 held messages. The largest key has 1000 messages behind sequence 7, "
             "which has been delivered 4 times.");
   EXPECT_TRUE(found[0].fix.starts_with("Find out why the workers do not finish sequence 7"));
   EXPECT_TRUE(DiagnoseStuck(ViewOfRow(OrderedRow(1000, 1))).at(0).fix.starts_with("A key moves"));
 }
 
-TEST(ConsumerDiagnoses, KeysAndErrorsCannotSteerATerminalOrFillThePage) {
+TEST(ConsumerDiagnoses, NamesAndErrorsCannotSteerATerminalOrFillThePage) {
   ConsumerRow row = OrderedRow(100, 3);
   row.dead_letters = FailingRow(1).dead_letters;
-  row.name = row.order->largest_key = row.dead_letters->error =
-      "\x1b[2J\n\xff" + std::string(100'000, 'x');
+  row.name = row.dead_letters->error = "\x1b[2J\n\xff" + std::string(100'000, 'x');
   const auto found = DiagnoseStuck(ViewOfRow(row));
   ASSERT_EQ(found.size(), 2U);
   for (const metrics::Diagnosis& one : found) {

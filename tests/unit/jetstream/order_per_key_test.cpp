@@ -115,7 +115,7 @@ TEST_F(OrderPerKey, AFullWindowStopsTheReadingAndNamesTheKey) {
   EXPECT_EQ(Pull(), "12");
   EXPECT_EQ(Delivered(1000), "");
   EXPECT_EQ(Row().held, 3U);
-  EXPECT_EQ(Row().largest_key, "b");
+  EXPECT_EQ(Row().largest_held, 2U);
   EXPECT_EQ(Row().blocking_sequence, 2U);
   EXPECT_EQ(Answer(1), "56");
 }
