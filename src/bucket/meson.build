@@ -7,6 +7,7 @@ bucket_sources = files(
   'curl_session.cpp',
   'file_bucket.cpp',
   'location.cpp',
+  'plain_errors.cpp',
   'role_credentials.cpp',
   'role_protocol.cpp',
   's3_bucket.cpp',

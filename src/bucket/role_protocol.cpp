@@ -35,6 +35,15 @@ bool IsContainerUrl(std::string_view url) {
   return is_loopback || std::ranges::count(kHosts, host) > 0;
 }
 
+// Such as those for FIPS or in a VPC. AWS also names its customers' machines and load balancers.
+bool IsAwsS3(std::string_view endpoint) {
+  endpoint.remove_prefix(endpoint.find("//") + 2);
+  const std::string host =
+      "." + absl::AsciiStrToLower(std::string(endpoint.substr(0, endpoint.find_first_of(":/"))));
+  return (host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn")) &&
+         (host.contains(".s3.") || host.contains(".s3-")) && !host.contains(".elb.");
+}
+
 std::string FirstOf(const std::string& one, const std::string& other) {
   return one.empty() ? other : one;
 }
@@ -59,12 +68,18 @@ std::optional<RoleKeys> KeysOf(Credentials credentials, const std::string& expir
 
 }  // namespace
 
-absl::StatusOr<RoleSource> FindRoleSource(bool instance_role, const std::string& region,
-                                          Environment variable) {
+absl::StatusOr<RoleSource> FindRoleSource(bool instance_role, std::string_view endpoint,
+                                          const std::string& region, Environment variable) {
   if (instance_role) return InstanceSource(variable);
   if (std::string file = variable("AWS_WEB_IDENTITY_TOKEN_FILE"); !file.empty()) {
     if (variable("AWS_ROLE_ARN").empty())
       return absl::UnauthenticatedError("AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN");
+    if (variable("AWS_ENDPOINT_URL_STS").empty() && !endpoint.empty() && !IsAwsS3(endpoint))
+      return absl::PermissionDeniedError(
+          "the bucket's endpoint is not one of AWS, so the web identity token is not sent to AWS: "
+          "set AWS_ENDPOINT_URL_STS to the service that issues the keys, which for AWS is "
+          "https://" +
+          AwsHost("sts", region));
     return RoleSource{
         .kind = RoleSource::Kind::kWebIdentity,
         .url = FirstOf(variable("AWS_ENDPOINT_URL_STS"), "https://" + AwsHost("sts", region)),

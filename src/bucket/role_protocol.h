@@ -27,9 +27,10 @@ struct RoleSource {
 /// Gives the value of an environment variable, or an empty text.
 using Environment = absl::FunctionRef<std::string(const char* name)>;
 
-/// Only `instance_role` selects the metadata service of an instance.
-absl::StatusOr<RoleSource> FindRoleSource(bool instance_role, const std::string& region,
-                                          Environment variable);
+/// Only `instance_role` selects the metadata service of an instance. A web identity needs
+/// AWS_ENDPOINT_URL_STS if the bucket's `endpoint` is neither empty nor one of AWS.
+absl::StatusOr<RoleSource> FindRoleSource(bool instance_role, std::string_view endpoint,
+                                          const std::string& region, Environment variable);
 
 struct RoleKeys {
   Credentials credentials;

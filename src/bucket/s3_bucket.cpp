@@ -42,11 +42,18 @@ std::vector<std::string> EncryptionHeaders(const OffloadOptions& options) {
   return headers;
 }
 
+std::string RegionOf(const OffloadOptions& options) {
+  return options.region.empty()
+             ? Variable("AWS_REGION", Variable("AWS_DEFAULT_REGION", "us-east-1"))
+             : options.region;
+}
+
 class S3Bucket final : public Bucket {
  public:
   S3Bucket(const OffloadOptions& options, const Location& location, const std::string& region,
            const Cancelled& cancelled)
       : url_(BucketUrl(options.endpoint, region, location.bucket, options.virtual_hosted) + "/"),
+        endpoint_(options.endpoint),
         region_(region),
         prefix_(location.path),
         credentials_file_(options.credentials_file),
@@ -173,8 +180,8 @@ class S3Bucket final : public Bucket {
     if (!instance_role_) found = FindCredentials(credentials_file_);
     if (!absl::IsNotFound(found.status())) return found;
     if (!role_) {
-      absl::StatusOr<RoleSource> source =
-          FindRoleSource(instance_role_, region_, [](const char* name) { return Variable(name); });
+      absl::StatusOr<RoleSource> source = FindRoleSource(
+          instance_role_, endpoint_, region_, [](const char* name) { return Variable(name); });
       if (!source.ok()) return source.status();
       if (source->kind == RoleSource::Kind::kNone)
         return absl::UnauthenticatedError(absl::StrCat(
@@ -216,6 +223,7 @@ class S3Bucket final : public Bucket {
   }
 
   const std::string url_;
+  const std::string endpoint_;
   const std::string region_;
   const std::string prefix_;
   const std::string credentials_file_;
@@ -233,10 +241,18 @@ absl::StatusOr<std::unique_ptr<Bucket>> OpenS3(const OffloadOptions& options,
                                                const Location& location,
                                                const Cancelled& cancelled) {
   if (absl::Status loaded = LoadCurl(); !loaded.ok()) return loaded;
-  const std::string region =
-      options.region.empty() ? Variable("AWS_REGION", Variable("AWS_DEFAULT_REGION", "us-east-1"))
-                             : options.region;
-  return std::make_unique<S3Bucket>(options, location, region, cancelled);
+  return std::make_unique<S3Bucket>(options, location, RegionOf(options), cancelled);
+}
+
+absl::Status CheckTokenService(const OffloadOptions& options) {
+  if (options.endpoint.empty() || options.instance_role ||
+      !absl::IsNotFound(FindCredentials(options.credentials_file).status()))
+    return absl::OkStatus();
+  const absl::Status status =
+      FindRoleSource(false, options.endpoint, RegionOf(options), [](const char* name) {
+        return Variable(name);
+      }).status();
+  return absl::IsPermissionDenied(status) ? status : absl::OkStatus();
 }
 
 }  // namespace martlet::bucket

@@ -14,4 +14,8 @@ absl::StatusOr<std::unique_ptr<Bucket>> OpenS3(const OffloadOptions& options,
                                                const Location& location,
                                                const Cancelled& cancelled);
 
+/// Fails if the keys would have to come from a web identity whose token may go nowhere. It makes no
+/// request.
+absl::Status CheckTokenService(const OffloadOptions& options);
+
 }  // namespace martlet::bucket

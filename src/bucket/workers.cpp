@@ -8,6 +8,7 @@
 
 #include "base/cpus.h"
 #include "base/exceptions.h"
+#include "bucket/plain_errors.h"
 
 namespace martlet::bucket {
 
@@ -27,7 +28,8 @@ void Workers::Shared::Serve() {
   base::NameThisThread("bucket");
   base::LowerThreadPriority();
   Cancelled cancelled = false;
-  const auto bucket = Open(options, cancelled);
+  auto bucket = Open(options, cancelled);
+  if (bucket.ok()) *bucket = WithPlainErrors(std::move(*bucket));
   for (std::unique_lock lock(mutex);;) {
     changed.wait(lock, [&] { return stops || !waiting.empty(); });
     if (stops) return changed.notify_all();
@@ -80,6 +82,14 @@ void Workers::Cancel(uint64_t job) {
   shared_->waiting.erase(job);
   if (const auto found = shared_->running.find(job); found != shared_->running.end())
     *found->second = true;
+}
+
+bool Workers::TakeTurnToLog(absl::StatusCode code, uint64_t now_ms) {
+  constexpr uint64_t kRepeatMs = 60'000;
+  uint64_t& from_ms = logs_from_ms_[code];
+  if (now_ms < from_ms) return false;
+  from_ms = now_ms + kRepeatMs;
+  return true;
 }
 
 }  // namespace martlet::bucket

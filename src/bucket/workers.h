@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <thread>
 #include <vector>
@@ -15,7 +16,7 @@
 namespace martlet::bucket {
 
 /// Runs jobs in their order on threads that start when they are needed, each with its own
-/// connection.
+/// connection. Jobs get the bucket WithPlainErrors().
 ///
 /// Thread:   one, beside its own.
 /// Lifetime: its end cancels all jobs, and leaves behind a thread that hangs, as in a dead mount.
@@ -35,6 +36,8 @@ class Workers {
   /// Returns a number for Cancel().
   uint64_t Start(Run run, Done done);
   void Cancel(uint64_t job);
+  /// Whether the details of a failure with that code are due in the log, which is once a minute.
+  bool TakeTurnToLog(absl::StatusCode code, uint64_t now_ms);
 
  private:
   struct Shared;
@@ -43,6 +46,7 @@ class Workers {
   const size_t threads_max_;
   std::vector<std::thread> threads_;
   uint64_t last_job_ = 0;
+  std::map<absl::StatusCode, uint64_t> logs_from_ms_;
 };
 
 }  // namespace martlet::bucket

@@ -83,6 +83,7 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"ONLY' has no store left", Cause::kLostStores},
     {"ONLY' was declared again", Cause::kLostStores},
     {"open /bucket/", Cause::kBucketErrors},
+    {"(the server's log has the details)", Cause::kBucketErrors},
 });
 
 struct AnswerExcuse {

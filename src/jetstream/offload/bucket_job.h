@@ -26,7 +26,7 @@ class BucketJob {
   BucketJob& operator=(const BucketJob&) = delete;
 
   bool is_done() const { return outcome_->is_done; }
-  /// Empty after a success.
+  /// Empty after a success. Clients may see it; the log gets the bucket's own error.
   const std::string& error() const { return outcome_->error; }
 
  private:

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/memory_limit.h"
 #include "base/simulator_hooks.h"
+#include "bucket/s3_bucket.h"
 #include "jetstream/stream/store_encryption.h"
 #include "jetstream/stream/stream_files.h"
 #include "preflight/path_checks.h"
@@ -113,6 +114,10 @@ absl::StatusOr<std::unique_ptr<store::FileDisk>> ReopenStore(JetStreamOptions op
   options.max_store_bytes = 0;  // so that Complete() visits no files
   options = Complete(std::move(options));
   const bool is_check = !lock;
+  // The running binary may have keys for the bucket that this one would not get.
+  if (is_check) {
+    if (auto status = bucket::CheckTokenService(options.offload); !status.ok()) return status;
+  }
   absl::StatusOr<std::unique_ptr<store::FileDisk>> disk =
       store::FileDisk::Reopen(options.store_dir, std::move(lock));
   if (!disk.ok() || is_check) return disk;

@@ -38,6 +38,10 @@ def wait_for_error(app, text, field="error"):
     wait_for(lambda: text in status(app).get(field, ""), lambda: f"{text!r} in {status(app)}")
 
 
+def wait_for_details(own, text):
+    wait_for(lambda: any(text in line for line in own.log().splitlines() if "bucket has failed" in line), own.log)
+
+
 def create_and_fill(app, count=30, replicas=1, **config):
     app.add_stream("S", replicas, metadata=AFTER, allow_direct=True, **config)
     return app.fill("S", count, BODY_BYTES)

@@ -71,7 +71,8 @@ def test_a_wrong_key_is_replaced_by_a_session_without_a_reload(server, minio, tm
     own = server("-DV", config=s3_config(minio[0], f'{minio[1]}, credentials_file: "{file}"'), env=DIRECT)
     app = o.SingleClient(own)
     sent = o.create_and_fill(app, 10)
-    o.wait_for_error(app, "403 SignatureDoesNotMatch")
+    o.wait_for_error(app, "the bucket cannot be used")
+    o.wait_for_details(own, "403 SignatureDoesNotMatch")
     session = signed_curl("-d", "Action=AssumeRole&Version=2011-06-15", minio[0] + "/", service="sts").stdout
     key, secret, token = (re.search(f"<{name}>(.*?)<", session)[1]
                           for name in ["AccessKeyId", "SecretAccessKey", "SessionToken"])

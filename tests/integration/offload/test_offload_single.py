@@ -141,9 +141,11 @@ def test_a_missing_mount_holds_up_only_old_messages(start, bucket, has_mount_poi
         bucket.mkdir()
     o.restart(own)
     sent |= app.fill("S", 10, o.BODY_BYTES)
-    o.wait_for_error(app, "mount")
-    assert error_code(app.try_api("STREAM.MSG.GET.S", seq=1)) == 10051
-    assert app.once("$JS.API.DIRECT.GET.S", {"seq": 1}).status.startswith("500")
+    o.wait_for_error(app, "mount" if has_mount_point else "the bucket is unavailable")
+    refused, direct = app.try_api("STREAM.MSG.GET.S", seq=1), app.once("$JS.API.DIRECT.GET.S", {"seq": 1}).status
+    assert error_code(refused) == 10051 and direct.startswith("500")
+    o.wait_for_details(own, str(bucket))
+    assert str(bucket) not in str([refused, direct, app.info("S"), own.json("/diagz"), own.json("/jsz?streams=1")])
     assert app.add_consumer("S", "c")["num_pending"] == 40
     app.add_consumer("S", "heads", headers_only=True)
     assert app.pull("S", "heads", 1)[0].headers["Nats-Msg-Size"] == str(o.BODY_BYTES)
@@ -156,7 +158,7 @@ def test_a_missing_mount_holds_up_only_old_messages(start, bucket, has_mount_poi
 
 @pytest.mark.parametrize(("harm", "text"), [(lambda path: flip_byte(path, 100), "is damaged"),
                                             (lambda path: os.truncate(path, 100), "is truncated"),
-                                            (os.remove, "no such file")])
+                                            (os.remove, "is missing")])
 def test_a_bad_object_gives_an_error_and_nothing_is_dropped(start, bucket, harm, text):
     _, app = start()
     sent = o.offloaded_stream(app)

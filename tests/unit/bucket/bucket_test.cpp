@@ -113,8 +113,8 @@ TEST(Signer, SignsAsAwsDocuments) {
 }
 
 absl::StatusOr<RoleSource> SourceWith(std::map<std::string, std::string> variables,
-                                      bool instance_role = false) {
-  return FindRoleSource(instance_role, "eu-west-1",
+                                      bool instance_role = false, const char* endpoint = "") {
+  return FindRoleSource(instance_role, endpoint, "eu-west-1",
                         [&](const char* name) { return variables[name]; });
 }
 
@@ -128,6 +128,22 @@ TEST(RoleSource, IsTheOneThatAwsDocuments) {
   EXPECT_EQ(SourceWith({{"AWS_WEB_IDENTITY_TOKEN_FILE", "f"}, {"AWS_ROLE_ARN", "r"}})->url,
             "https://sts.eu-west-1.amazonaws.com");
   EXPECT_FALSE(SourceWith({{"AWS_WEB_IDENTITY_TOKEN_FILE", "f"}}).ok());
+}
+
+TEST(RoleSource, OfAWebIdentityIsAwsOnlyForABucketThere) {
+  std::map<std::string, std::string> variables = {{"AWS_WEB_IDENTITY_TOKEN_FILE", "f"},
+                                                  {"AWS_ROLE_ARN", "r"}};
+  for (const char* const endpoint : {"https://s3-fips.eu-west-1.amazonaws.com/",
+                                     "https://bucket.vpce-1.s3.eu-west-1.vpce.amazonaws.com:443"})
+    EXPECT_EQ(SourceWith(variables, false, endpoint)->url, "https://sts.eu-west-1.amazonaws.com");
+  for (const char* const endpoint :
+       {"https://minio.example.com:9000", "http://10.0.0.1", "https://s3.amazonaws.com.example.com",
+        "https://ec2-1-2-3-4.compute.amazonaws.com", "https://s3-1.eu-west-1.elb.amazonaws.com"})
+    EXPECT_TRUE(absl::IsPermissionDenied(SourceWith(variables, false, endpoint).status()))
+        << endpoint;
+  variables["AWS_ENDPOINT_URL_STS"] = "https://sts.example.com";
+  EXPECT_EQ(SourceWith(variables, false, "https://minio.example.com")->url,
+            "https://sts.example.com");
 }
 
 TEST(RoleSource, OfAContainerNeedsTlsUnlessItIsLocal) {
