@@ -46,7 +46,7 @@ Available curve preferences include:
     X25519
     X25519MLKEM768
 
-This release does not support the MLKEM curves yet.
+The MLKEM curves need OpenSSL 3.5 or later.
 )";
 }
 

@@ -1,8 +1,9 @@
 #include "transport/tls_names.h"
 
 #include <algorithm>
+#include <span>
 
-#include <openssl/opensslv.h>
+#include <openssl/crypto.h>
 #include <openssl/ssl.h>
 
 namespace martlet::transport {
@@ -35,20 +36,23 @@ constexpr Names kInsecureSuites[] = {
     {"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256", "ECDHE-ECDSA-AES128-SHA256"},
     {"TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256", "ECDHE-RSA-AES128-SHA256"},
 };
+constexpr Names kHybridCurves[] = {{"X25519MLKEM768", "X25519MLKEM768"},
+                                   {"SecP256r1MLKEM768", "SecP256r1MLKEM768"},
+                                   {"SecP384r1MLKEM1024", "SecP384r1MLKEM1024"}};
 constexpr Names kCurves[] = {
-#if OPENSSL_VERSION_PREREQ(3, 5)
-    {"X25519MLKEM768", "X25519MLKEM768"},
-    {"SecP256r1MLKEM768", "SecP256r1MLKEM768"},
-    {"SecP384r1MLKEM1024", "SecP384r1MLKEM1024"},
-#endif
-    {"X25519", "X25519"},
-    {"CurveP256", "P-256"},
-    {"CurveP384", "P-384"},
-    {"CurveP521", "P-521"}};
+    {"X25519", "X25519"}, {"CurveP256", "P-256"}, {"CurveP384", "P-384"}, {"CurveP521", "P-521"}};
 
 void Append(std::string_view name, std::string& list) {
   if (!list.empty()) list += ':';
   list += name;
+}
+
+std::string ChosenCurves(std::span<const Names> known, const std::vector<std::string>& curves) {
+  std::string list;
+  for (const Names& names : known) {
+    if (curves.empty() || std::ranges::count(curves, names.go) > 0) Append(names.openssl, list);
+  }
+  return list;
 }
 
 }  // namespace
@@ -64,12 +68,21 @@ std::string CipherList(const std::vector<std::string>& suites) {
   return list;
 }
 
+// The library that is loaded may be newer than the headers of the build.
 std::string GroupList(const std::vector<std::string>& curves) {
-  std::string list;
-  for (const Names& names : kCurves) {
-    if (curves.empty() || std::ranges::count(curves, names.go) > 0) Append(names.openssl, list);
-  }
-  return list;
+  return GroupList(curves, ::OpenSSL_version_num());
+}
+
+// Source: SSL_CTX_set1_curves(3) of OpenSSL 3.5. A server takes a group before the slash if the
+// client supports one, even at the cost of another round trip, as Go does. A client sends key
+// shares for the groups with a star, so that a peer without ML-KEM need not ask again.
+std::string GroupList(const std::vector<std::string>& curves, uint64_t openssl_version) {
+  constexpr uint64_t kFirstWithMlKem = 0x3050'0000;
+  std::string classical = ChosenCurves(kCurves, curves);
+  const std::string hybrid =
+      openssl_version < kFirstWithMlKem ? "" : ChosenCurves(kHybridCurves, curves);
+  if (hybrid.empty()) return classical;
+  return "*" + hybrid + (classical.empty() ? "" : "/*" + classical);
 }
 
 std::string GoSuiteName(std::string_view name) {

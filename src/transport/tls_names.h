@@ -1,6 +1,7 @@
 // Names of cipher suites, curves and alerts in configurations and logs, and in OpenSSL.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,8 @@ inline constexpr std::string_view kNoSupportedCurve =
 std::string CipherList(const std::vector<std::string>& suites);
 /// The list for SSL_CTX_set1_groups_list. Curves that OpenSSL does not have are left out.
 std::string GroupList(const std::vector<std::string>& curves);
+/// The same for the library with that OpenSSL_version_num().
+std::string GroupList(const std::vector<std::string>& curves, uint64_t openssl_version);
 /// The name of a suite as Go writes it. `name` is OpenSSL's or the standard one.
 std::string GoSuiteName(std::string_view name);
 /// The description of an alert, for the log.
