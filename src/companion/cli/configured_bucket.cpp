@@ -7,14 +7,20 @@
 
 namespace martlet::cli {
 
-absl::StatusOr<ConfiguredBucket> OpenConfiguredBucket(const std::string& config_file) {
-  static const bucket::Cancelled kNever = false;
+absl::StatusOr<JetStreamOptions> ReadJetStreamOptions(const std::string& config_file) {
   config::SystemEnvironment environment;
   const absl::StatusOr<config::ReadResult> read = config::ReadConfig(config_file, environment);
   if (!read.ok()) return read.status();
   if (!read->problems.errors().empty())
     return absl::InvalidArgumentError(read->problems.text() + config_file + " cannot be used");
-  const JetStreamOptions& options = read->config.options.jetstream;
+  return read->config.options.jetstream;
+}
+
+absl::StatusOr<ConfiguredBucket> OpenConfiguredBucket(const std::string& config_file) {
+  static const bucket::Cancelled kNever = false;
+  const absl::StatusOr<JetStreamOptions> read = ReadJetStreamOptions(config_file);
+  if (!read.ok()) return read.status();
+  const JetStreamOptions& options = *read;
   if (options.offload.url.empty())
     return absl::InvalidArgumentError(config_file + " has no jetstream.offload");
   absl::StatusOr<std::unique_ptr<bucket::Bucket>> opened = bucket::Open(options.offload, kNever);

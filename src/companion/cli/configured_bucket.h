@@ -1,4 +1,4 @@
-// The bucket that a server's configuration file names.
+// The JetStream settings in a server's configuration file, and the bucket that they name.
 #pragma once
 
 #include <memory>
@@ -9,6 +9,8 @@
 #include "bucket/bucket.h"
 
 namespace martlet::cli {
+
+absl::StatusOr<JetStreamOptions> ReadJetStreamOptions(const std::string& config_file);
 
 struct ConfiguredBucket {
   JetStreamOptions options;

@@ -14,10 +14,13 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include "base/log.h"
+#include "companion/cli/configured_bucket.h"
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
 #include "companion/report/number.h"
 #include "jetstream/backup/store_import.h"
+#include "jetstream/stream/store_encryption.h"
 #include "store/file_disk.h"
 #include "store/foreign_files.h"
 
@@ -29,6 +32,7 @@ namespace fs = std::filesystem;
 struct ImportFlags {
   std::vector<std::string> from;
   std::string into;
+  std::string config_file;
   bool keeps_replicas = false;
 };
 
@@ -134,7 +138,22 @@ absl::Status FinishImport(const std::vector<ImportSource>& sources, const std::s
   return absl::UnavailableError(to.error());
 }
 
+// As a start of the server does, so that the files are encrypted from their first byte.
+absl::Status UnlockTarget(store::Disk& to, const JetStreamOptions& options) {
+  const auto log = base::Log::Open({.timestamps = false});
+  if (!log.ok()) return log.status();
+  const absl::Status status = jetstream::UnlockStreams(to, options, **log);
+  if (status.ok()) return status;
+  const bool lacks_key = options.key.empty() && absl::IsFailedPrecondition(status);
+  return {status.code(),
+          "nothing was imported: " + std::string(status.message()) +
+              (lacks_key ? "; name the server's file with that key in --config" : "")};
+}
+
 absl::StatusOr<int> Import(const ImportFlags& flags) {
+  absl::StatusOr<JetStreamOptions> target =
+      flags.config_file.empty() ? JetStreamOptions() : ReadJetStreamOptions(flags.config_file);
+  if (!target.ok()) return target.status();
   std::vector<ImportSource> sources;
   std::vector<store::Disk*> disks;  // those with streams
   for (const std::string& named : flags.from) {
@@ -146,9 +165,12 @@ absl::StatusOr<int> Import(const ImportFlags& flags) {
   const std::string foreign = store::ForeignDirectory(sources.front().store_dir);
   if (disks.empty())
     return absl::NotFoundError("there are no streams of nats-server in " + foreign);
-  const std::string into = flags.into.empty() ? sources.front().store_dir.string() : flags.into;
+  std::string& into = target->store_dir;
+  if (!flags.into.empty()) into = flags.into;
+  if (into.empty()) into = sources.front().store_dir.string();
   const auto to = store::FileDisk::OpenForImport(into);
   if (!to.ok()) return to.status();
+  if (absl::Status unlocked = UnlockTarget(**to, *target); !unlocked.ok()) return unlocked;
 
   const auto print = [](base::LogLevel level, const std::string& line) {
     Print((level == base::LogLevel::kInfo ? "" : "warning: ") + report::Printable(line) + "\n");
@@ -193,9 +215,15 @@ void AddJetStreamCommand(CLI::App& app, Program& program) {
           "Its store_dir, in which nothing is changed; for a cluster, that of every member")
       ->required();
   command
-      ->add_option("--into", flags->into,
-                   "The store_dir of martlet-server, if it is not the first DIR")
+      ->add_option(
+          "--into", flags->into,
+          "The store_dir of martlet-server, if it is not that of --config, or else the first DIR")
       ->type_name("DIR");
+  command
+      ->add_option("-c,--config", flags->config_file,
+                   "The configuration file of martlet-server, whose jetstream.key encrypts the "
+                   "imported streams")
+      ->type_name("FILE");
   command->add_flag("--keep-replicas", flags->keeps_replicas,
                     "For a cluster: keep the replica counts, instead of reducing them to one");
   command->callback([&program, flags] { program.run = [flags] { return Import(*flags); }; });

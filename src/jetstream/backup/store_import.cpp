@@ -113,12 +113,6 @@ void StoreImport::FindKnown() {
   if (!ids) return Fail(to_.error());
   for (const std::string& id : *ids) {
     StreamFiles files(to_, id);
-    // Without the key the names are unknown, and a second stream of a name would hide the first.
-    if (to_.cipher() == nullptr && files.IsEncrypted()) {
-      return Fail(
-          "the target has encrypted streams: import into an empty directory, and use "
-          "'nats stream backup' and 'nats stream restore'");
-    }
     if (const auto record = files.Load()) known_.emplace(record->account, record->config.name);
     if (!files.read_error().empty()) Fail(files.read_error());
   }

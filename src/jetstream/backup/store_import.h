@@ -47,7 +47,7 @@ class StoreImport {
   };
 
   /// `from` is its `store_dir`, which is only read. A stream that `to` has already stays as it is
-  /// there. All are borrowed.
+  /// there. UnlockStreams() must have accepted `to`. All are borrowed.
   StoreImport(store::Disk& from, store::Disk& to, Report report);
   StoreImport(std::vector<store::Disk*> from, store::Disk& to, Report report,
               Replicas replicas = Replicas::kOne);

@@ -210,17 +210,43 @@ def test_a_backup_needs_no_key_and_a_restore_is_encrypted(server, nats_cli, tmp_
     assert sum(len(data) for name, data in files(other).items() if name.endswith(".log")) < 4 << 20
 
 
-def test_an_import_is_encrypted_by_the_next_start(server, reference_command, martlet):
+def run_import(martlet, old, *flags):
+    return subprocess.run([*martlet, "jetstream", "import", old.dir, *flags], check=False, capture_output=True,
+                          text=True, timeout=60)
+
+
+@pytest.mark.parametrize("before", ["nothing", "key", "killed", "plain streams"])
+def test_an_import_writes_with_the_key_of_its_target(server, reference_command, martlet, before):
     old = server(config=config(), command=reference_command)
     stored = fill(old, large=12, compression="s2")
     old.end()
+    one = server(config=config() if before == "plain streams" else config(key="one"))
+    with StoreClient(one.port) as client:
+        if before in ("killed", "plain streams"):
+            client.add_stream("OWN")
+            client.put("OWN.a", "own")
+    one.kill() if before == "killed" else one.end()
+    if before == "nothing":
+        shutil.rmtree(pathlib.Path(one.dir, "martlet"))
+    one.configure(config(key="one"))
+    done = run_import(martlet, old, "--config", one.config_path)
+    assert done.returncode == 0 and not revealing(one), done
+    assert "already exists" in run_import(martlet, old, "--config", one.config_path).stdout
+    one.start()
+    found = contents(one)
+    assert found[STREAM]["messages"] == stored[STREAM]["messages"]
+    assert before in ("nothing", "key") or len(found["OWN"]["messages"]) == 1
+
+
+def test_an_import_without_the_key_of_its_target_changes_nothing(server, reference_command, martlet):
+    old = server(config=config(), command=reference_command)
+    fill(old)
+    old.end()
     one = server(config=config(key="one"))
     one.end()
-    command = [*martlet, "jetstream", "import", old.dir, "--into", one.dir]
-    subprocess.run(command, check=True, capture_output=True, timeout=60)
-    one.start()
-    assert contents(one)[STREAM]["messages"] == stored[STREAM]["messages"]
-    one.end()
-    assert not revealing(one)
-    again = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
-    assert again.returncode == 1 and "has encrypted streams" in again.stderr, again
+    before = files(one)
+    done = run_import(martlet, old, "--into", one.dir)
+    assert done.returncode == 1 and "jetstream.key" in done.stderr and "--config" in done.stderr, done
+    one.configure(config(key="wrong"))
+    done = run_import(martlet, old, "--config", one.config_path)
+    assert done.returncode == 1 and "key" in done.stderr and files(one) == before, done
