@@ -193,6 +193,26 @@ def test_compare_uses_the_connection_flags(bench, shared):
         assert done.returncode == status, done.stdout[-500:] + done.stderr[-500:]
 
 
+def test_no_report_or_error_has_a_secret(bench, shared, tmp_path):
+    def output(*words):
+        done = subprocess.run([*bench.martlet, *words], capture_output=True, text=True, timeout=120, check=False)
+        return done.returncode, done.stdout + done.stderr
+
+    command = "PW=hunter2 " + " ".join(shared.command) + " --user u --pass hunter2"
+    compare = ["bench", "compare", "-a", command, "--user", "u", "--password=hunter2", "--rounds", "1", "--tries", "1"]
+    reports = [tmp_path / name for name in ("report", "json", "markdown")]
+    status, shown = output(*compare, "-b", command, "--run", "pubsub --msgs 1000",
+                           *(f"--{path.name}={path}" for path in reports))
+    assert status == 0, shown
+    for text in [shown, *(path.read_text() for path in reports)]:
+        assert "hunter2" not in text and "--user u --pass" in text
+    for words in [[*compare, "-b", command + " --no-such-flag", "--run", "pubsub --msgs 1000"],
+                  [*compare, "-b", command + " '"], [*compare, "-b", command, "--run", "pubsub --token hunter2"],
+                  ["rtt", "--pass", "hunter2", "--auth=hunter2"], ["rtt", "-s", "nats://u:hunter2/@127.0.0.1:1"]]:
+        status, shown = output(*words)
+        assert status != 0 and "hunter2" not in shown, shown
+
+
 def test_compare_same(bench, shared):
     """The same binary twice, in turns: no difference."""
     command = [*bench.martlet, "bench", "compare", "-a", " ".join(shared.command), "-b",

@@ -6,6 +6,8 @@
 
 #include "companion/cli/text.h"
 #include "companion/cli/units.h"
+#include "companion/compare/command.h"
+#include "companion/compare/shown_command.h"
 #include "companion/load/mix_layout.h"
 
 namespace martlet::cli {
@@ -207,18 +209,20 @@ absl::StatusOr<Plan> ParseScenario(const std::string& text) {
     AddScenario(app, preset).callback([&chosen, &preset] { chosen = &preset; });
   }
   flags.AddTo(app);
+  const std::string quoted = "\"" + compare::ShownCommand(text) + "\"";
   try {
     app.parse(text);
   } catch (const CLI::ParseError& error) {
-    return absl::InvalidArgumentError("\"" + text + "\": " + error.what());
+    const auto words = compare::SplitWords(text);
+    if (!words.ok()) return absl::InvalidArgumentError("a scenario has an open quote");
+    return absl::InvalidArgumentError(quoted + ": " + compare::ShownText(error.what(), *words));
   }
   if (chosen == nullptr) {
-    return absl::InvalidArgumentError("\"" + text +
-                                      "\" names no scenario, see martlet bench --help");
+    return absl::InvalidArgumentError(quoted + " names no scenario, see martlet bench --help");
   }
   auto plan = flags.Make(*chosen);
   if (!plan.ok()) {
-    return absl::InvalidArgumentError("\"" + text + "\": " + std::string(plan.status().message()));
+    return absl::InvalidArgumentError(quoted + ": " + std::string(plan.status().message()));
   }
   return plan;
 }

@@ -11,6 +11,8 @@
 
 #include "base/cpus.h"
 #include "base/go_text.h"
+#include "companion/compare/command.h"
+#include "companion/compare/shown_command.h"
 #include "companion/doctor/verdict.h"
 #include "companion/report/csv.h"
 #include "companion/report/hdr.h"
@@ -29,30 +31,6 @@ absl::Status WriteFile(const std::string& path, const std::string& text) {
   const bool flushed = (to_stdout ? std::fflush(file) : std::fclose(file)) == 0;
   if (written && flushed) return absl::OkStatus();
   return absl::UnavailableError(path + ": " + base::GoErrno(errno));
-}
-
-/// A report is passed on: what lets one into a server is taken out of the command line.
-std::string Redacted(std::string word, const std::string& before) {
-  if (before == "--password" || before == "--token") return "***";
-  for (const char* flag : {"--password=", "--token="}) {
-    if (word.starts_with(flag)) return flag + std::string("***");
-  }
-  const size_t scheme = word.find("://");
-  const size_t at = word.find('@');
-  if (scheme != std::string::npos && at != std::string::npos && scheme < at) {
-    word.replace(scheme + 3, at - scheme - 3, "***");
-  }
-  return word;
-}
-
-/// As a shell would take it.
-std::string ShellWord(const std::string& word) {
-  constexpr const char* kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:=,@%+";
-  if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
-  std::string out = "'";
-  for (const char c : word) c == '\'' ? out += "'\\''" : out += c;
-  return out + "'";
 }
 
 absl::Status WriteHdr(const std::string& path, const std::vector<load::Result>& results) {
@@ -118,11 +96,9 @@ bool WantsColour(int fd) {
 
 report::Provenance MakeProvenance(const std::vector<std::string>& arguments) {
   report::Provenance out;
-  std::string before;
-  for (const std::string& argument : arguments) {
+  for (const std::string& word : compare::ShownWords(arguments)) {
     if (!out.command_line.empty()) out.command_line += ' ';
-    out.command_line += ShellWord(Redacted(argument, before));
-    before = argument;
+    out.command_line += compare::QuoteWord(word);
   }
   out.version = std::string("martlet ") + kVersion;
   const time_t now = std::time(nullptr);

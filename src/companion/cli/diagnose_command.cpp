@@ -14,6 +14,7 @@
 #include <openssl/http.h>
 
 #include "base/clock.h"
+#include "base/redaction.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
 #include "companion/cli/requests.h"
@@ -71,7 +72,7 @@ absl::StatusOr<std::string> GetOverHttp(std::string url, bool checks_restart) {
                                                         nullptr, nullptr, 0, nullptr, nullptr, 0,
                                                         kBytesMax, kTimeoutSeconds));
   if (body == nullptr) {
-    return absl::UnavailableError("no answer from " + url +
+    return absl::UnavailableError("no answer from " + base::WithoutUserInfo(url) +
                                   "; is it the monitoring port of a Martlet that has /diagz?");
   }
   std::string text;

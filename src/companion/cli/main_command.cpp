@@ -9,11 +9,13 @@
 #include <martlet/version.h>
 
 #include "base/nearest_word.h"
+#include "base/redaction.h"
 #include "companion/cli/bench_command.h"
 #include "companion/cli/interrupt.h"
 #include "companion/cli/log.h"
 #include "companion/cli/program.h"
 #include "companion/cli/verbs.h"
+#include "companion/compare/shown_command.h"
 #include "companion/report/number.h"
 
 namespace martlet::cli {
@@ -22,7 +24,8 @@ namespace {
 int Complain(const std::string& what) {
   std::fflush(stdout);
   // A part of it may be a server's own words.
-  std::fprintf(stderr, "martlet: error: %s\n", report::Printable(what).c_str());
+  std::fprintf(stderr, "martlet: error: %s\n",
+               report::Printable(base::WithoutSecrets(what)).c_str());
   return 1;
 }
 
@@ -98,7 +101,7 @@ int Main(int argc, char** argv) {
     return Complain((no_verb ? "a verb is missing or unknown" : std::string(error.what())) +
                     CommandHint(app));
   } catch (const CLI::ParseError& error) {
-    return Complain(std::string(error.what()) + CommandHint(app));
+    return Complain(compare::ShownText(error.what(), program.arguments) + CommandHint(app));
   }
   CatchInterrupts();
   return RunVerb(program);

@@ -88,7 +88,8 @@ absl::Status SetPort(std::string_view text, Target& target) {
   if (text.empty()) return absl::OkStatus();
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), target.port);
   if (error != std::errc() || end != text.data() + text.size() || target.port == 0) {
-    return Bad("the port " + base::GoQuote(text) + " is not a number from 1 to 65535");
+    // A comma in a password splits the URL, and what stands before it then passes for a port.
+    return Bad("the port is not a number from 1 to 65535");
   }
   return absl::OkStatus();
 }
@@ -157,7 +158,10 @@ absl::StatusOr<Target> ParseTarget(std::string_view url) {
   if (absl::Status taken = TakeScheme(left, target); !taken.ok()) return taken;
   // A path or a query means nothing here; nats.go takes them without a word. A '/' of a password is
   // written %2F there as well.
-  left = left.substr(0, left.find_first_of("/?#"));
+  const size_t end = left.find_first_of("/?#");
+  if (left.find('@', end) != left.npos && !left.substr(0, end).contains('@'))
+    return Bad("write %2F, %3F and %23 for /, ? and # before the @");
+  left = left.substr(0, end);
   if (absl::Status taken = TakeUser(left, target); !taken.ok()) return taken;
   if (absl::Status set = SetHostAndPort(left, target); !set.ok()) return set;
   return target;

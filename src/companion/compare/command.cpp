@@ -75,26 +75,14 @@ class WordReader {
     return Error("has an open \" quote");
   }
 
-  absl::Status Error(std::string_view what) const {
-    return absl::InvalidArgumentError("command \"" + std::string(line_) + "\" " +
-                                      std::string(what));
+  // Without the line, which may have a password.
+  static absl::Status Error(std::string_view what) {
+    return absl::InvalidArgumentError("the command of a server " + std::string(what));
   }
 
   std::string_view line_;
   size_t at_ = 0;
 };
-
-/// Where the name of NAME=value ends; npos when the word is none.
-size_t AssignmentAt(std::string_view word) {
-  const size_t equals = word.find('=');
-  if (equals == std::string_view::npos || equals == 0 || !IsLetter(word[0])) {
-    return std::string_view::npos;
-  }
-  for (const char c : word.substr(0, equals)) {
-    if (!IsLetter(c) && !IsDigit(c)) return std::string_view::npos;
-  }
-  return equals;
-}
 
 bool ReplacePort(std::string& text, std::string_view port) {
   bool found = false;
@@ -108,14 +96,32 @@ bool ReplacePort(std::string& text, std::string_view port) {
 
 }  // namespace
 
-absl::StatusOr<Command> ParseCommand(std::string_view line) {
-  Command command;
-  WordReader reader(line);
-  for (;;) {
+size_t AssignmentAt(std::string_view word) {
+  const size_t equals = word.find('=');
+  if (equals == std::string_view::npos || equals == 0 || !IsLetter(word[0])) {
+    return std::string_view::npos;
+  }
+  for (const char c : word.substr(0, equals)) {
+    if (!IsLetter(c) && !IsDigit(c)) return std::string_view::npos;
+  }
+  return equals;
+}
+
+absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line) {
+  std::vector<std::string> words;
+  for (WordReader reader(line);;) {
     absl::StatusOr<std::optional<std::string>> word = reader.Next();
     if (!word.ok()) return word.status();
-    if (!word->has_value()) break;
-    std::string& text = **word;
+    if (!word->has_value()) return words;
+    words.push_back(std::move(**word));
+  }
+}
+
+absl::StatusOr<Command> ParseCommand(std::string_view line) {
+  absl::StatusOr<std::vector<std::string>> words = SplitWords(line);
+  if (!words.ok()) return words.status();
+  Command command;
+  for (std::string& text : *words) {
     const size_t equals = AssignmentAt(text);
     if (command.words.empty() && equals != std::string_view::npos) {
       command.environment.emplace_back(text.substr(0, equals), text.substr(equals + 1));
@@ -124,7 +130,7 @@ absl::StatusOr<Command> ParseCommand(std::string_view line) {
     }
   }
   if (command.words.empty() || command.words.front().empty()) {
-    return absl::InvalidArgumentError("command \"" + std::string(line) + "\" names no program");
+    return absl::InvalidArgumentError("the command of a server names no program");
   }
   return command;
 }

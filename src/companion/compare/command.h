@@ -25,6 +25,11 @@ struct Command {
 /// Fails on an open quote, a backslash at the end and a line without a program.
 absl::StatusOr<Command> ParseCommand(std::string_view line);
 
+/// The words of such a line, with those that set variables.
+absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
+/// Where the name of NAME=value ends; npos when the word is none.
+size_t AssignmentAt(std::string_view word);
+
 /// Replaces every "{port}" in words and values with `port`. If there is none and `append_port` is
 /// set, appends the flags of nats-server: -a 127.0.0.1 -p PORT.
 Command WithPort(Command command, uint16_t port, bool append_port);

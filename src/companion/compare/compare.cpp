@@ -16,6 +16,7 @@
 #include "companion/compare/placement.h"
 #include "companion/compare/schedule.h"
 #include "companion/compare/server_process.h"
+#include "companion/compare/shown_command.h"
 #include "companion/measure/process.h"
 #include "companion/report/number.h"
 
@@ -119,7 +120,7 @@ Comparing::Comparing(const Options& options, const Runner& runner, const OnProgr
     labels.push_back(server.label);
     report::ComparedServer& compared = comparison.servers.emplace_back();
     compared.label = server.label;
-    compared.command = server.command;
+    compared.command = ShownCommand(server.command);
     if (server.command.empty()) compared.url = server.target.url();
     if (Overlap(server.cpus, options.load_cpus)) {
       comparison.warnings.push_back(server.label + " and the load share a CPU");

@@ -12,6 +12,7 @@
 #include "base/go_text.h"
 #include "companion/compare/collect.h"
 #include "companion/compare/command.h"
+#include "companion/compare/shown_command.h"
 #include "companion/compare/sweep.h"
 #include "companion/compare/sweep_verdict.h"
 #include "companion/load/crowd.h"
@@ -179,7 +180,7 @@ absl::StatusOr<report::Scaling> RunScaling(Options options, const ScalingRequest
   report::Scaling scaling;
   scaling.rounds = options.rounds;
   for (Server& server : options.servers) {
-    scaling.servers.emplace_back().server.command = server.command;
+    scaling.servers.emplace_back().server.command = ShownCommand(server.command);
     server.cpus.clear();
   }
   options.load_cpus.clear();

@@ -21,6 +21,7 @@
 
 #include "base/cpu_mask.h"
 #include "base/go_text.h"
+#include "companion/compare/shown_command.h"
 
 namespace martlet::compare {
 namespace {
@@ -187,9 +188,10 @@ absl::StatusOr<std::unique_ptr<ServerProcess>> ServerProcess::TryStart(const Sta
   if (status.ok()) return process;
 
   const bool taken = process->ended_ && PortWasTaken(*process);
-  std::string text = "server \"" + options.command + "\": " + std::string(status.message());
+  std::string text =
+      "server \"" + ShownCommand(options.command) + "\": " + std::string(status.message());
   const std::string tail = process->OutputTail();
-  if (!tail.empty()) text += "; the end of its output:\n" + tail;
+  if (!tail.empty()) text += "; the end of its output:\n" + ShownText(tail, command.words);
   return taken ? absl::AlreadyExistsError(text) : absl::Status(status.code(), text);
 }
 

@@ -87,8 +87,11 @@ TEST(ParseTarget, ErrorsSayWhatToDoAndShowNoSecret) {
   EXPECT_EQ(ErrorOf("http://host"),
             "bad server URL: the scheme \"http\" is not supported; use nats://, tls:// or unix://");
   EXPECT_EQ(ErrorOf("nats://host:99999"),
-            "bad server URL: the port \"99999\" is not a number from 1 to 65535");
-  EXPECT_EQ(ErrorOf("host:0"), "bad server URL: the port \"0\" is not a number from 1 to 65535");
+            "bad server URL: the port is not a number from 1 to 65535");
+  EXPECT_EQ(ErrorOf("host:0"), "bad server URL: the port is not a number from 1 to 65535");
+  EXPECT_EQ(ErrorOf("nats://u:secret,b@host"), ErrorOf("host:0"));
+  EXPECT_EQ(ErrorOf("nats://secret/b@host"),
+            "bad server URL: write %2F, %3F and %23 for /, ? and # before the @");
   EXPECT_EQ(ErrorOf("::1"), "bad server URL: an IPv6 address needs brackets; write [::1]:4222");
   EXPECT_EQ(ErrorOf("[::1"), "bad server URL: the [ has no ]; write [::1]:4222");
   EXPECT_EQ(ErrorOf("[::1]4222"), "bad server URL: after the ] comes only :port");

@@ -40,11 +40,11 @@ TEST(ParseCommand, TakesLeadingAssignmentsAsEnvironment) {
 }
 
 TEST(ParseCommand, SaysWhatIsWrong) {
-  EXPECT_EQ(WordsOf("a 'b"), Words({"error: command \"a 'b\" has an open ' quote"}));
-  EXPECT_EQ(WordsOf("a \"b"), Words({"error: command \"a \"b\" has an open \" quote"}));
-  EXPECT_EQ(WordsOf("a \\"), Words({"error: command \"a \\\" ends in a backslash"}));
-  EXPECT_EQ(WordsOf(" "), Words({"error: command \" \" names no program"}));
-  EXPECT_EQ(WordsOf("A=1"), Words({"error: command \"A=1\" names no program"}));
+  EXPECT_EQ(WordsOf("a 'b"), Words({"error: the command of a server has an open ' quote"}));
+  EXPECT_EQ(WordsOf("a \"b"), Words({"error: the command of a server has an open \" quote"}));
+  EXPECT_EQ(WordsOf("a \\"), Words({"error: the command of a server ends in a backslash"}));
+  EXPECT_EQ(WordsOf(" "), Words({"error: the command of a server names no program"}));
+  EXPECT_EQ(WordsOf("A=1"), Words({"error: the command of a server names no program"}));
 }
 
 TEST(WithPort, ReplacesEveryMark) {
