@@ -252,9 +252,18 @@ void Group::Checkpointed(const Position& position) {
   if (failed()) return;
   SIMULATOR_CHECK(position.index <= applied_.index);
   log_->checkpoint = std::max(log_->checkpoint, std::min(position.index, applied_.index));
-  log_->pressed = told_.wants_checkpoint = false;
+  told_.wants_checkpoint = false;
   is_alone_in_checkpoint_ = IsOnlyVoter(position.members);
-  if (!in_memory_) node_.log_->NoteCheckpoint();
+  if (in_memory_) return;
+  node_.log_->NoteCheckpoint(*log_);
+  if (node_.has_writes()) node_.AskForFlush();
+}
+
+void Group::DrainLog() {
+  if (in_memory_) return;
+  node_.log_->Drain(*log_);
+  told_.drains_log = true;
+  node_.AskForFlush();
 }
 
 bool Group::IsOnlyVoter(const Members& members) const {
@@ -481,6 +490,7 @@ void Group::Tell() {
             has_next(),
             needs_copy(),
             wants_checkpoint(),
+            drains_log(),
             failed()};
   for (const Other& other : others_) told.learned += other.votes ? 0 : other.matched;
   if (std::exchange(told_, told) == told || std::exchange(changed_, true)) return;

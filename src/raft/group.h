@@ -91,6 +91,11 @@ class Group {
   /// Whether the log asks for a checkpoint, to free its oldest file or to record that this member
   /// is no longer the only voter.
   bool wants_checkpoint() const;
+  uint64_t checkpoint() const { return log_->checkpoint; }
+  /// Takes the entries up to checkpoint() out of all files of the node's log. The other groups
+  /// with entries there are asked for checkpoints. It goes on if this one is closed.
+  void DrainLog();
+  bool drains_log() const { return log_->drain != MemberLog::Drain::kNone; }
 
   /// Begins a round that confirms the leadership. Returns its rising number; 0: it does not lead,
   /// or has not committed an entry of its term yet.
@@ -153,6 +158,7 @@ class Group {
     bool has_next = false;
     bool needs_copy = false;
     bool wants_checkpoint = false;
+    bool drains_log = false;
     bool failed = false;
 
     bool operator==(const Told&) const = default;

@@ -50,6 +50,7 @@ class HeldLog {
   void OnBatchDurable(uint64_t number) { durable_batches_ = number; }
   /// The files have bytes that must not stay.
   void Expire();
+  bool has_expired() const { return halves_[0].is_expired || halves_[1].is_expired; }
   /// REQUIRES: the shared log has synced all entries.
   bool Remove();
   void Tick() { pause_ticks_ -= pause_ticks_ > 0; }

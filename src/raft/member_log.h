@@ -101,6 +101,9 @@ struct MemberLog {
     uint64_t last = 0;
   };
 
+  /// See SharedLog::Drain().
+  enum class Drain : uint8_t { kNone, kWanted, kUnderWay };
+
   /// Continues from a durable state of the owner. Entries behind it stay if they follow from it.
   void StartAt(const Position& position);
   /// Makes room for entries from `index` on.
@@ -153,6 +156,7 @@ struct MemberLog {
   bool lost = false;    // the log was damaged while it was listed
   bool forgotten = false;
   bool pressed = false;  // its entries keep a segment that must go
+  Drain drain = Drain::kNone;
 };
 
 }  // namespace martlet::raft

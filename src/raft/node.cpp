@@ -83,10 +83,6 @@ void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
   AskForFlush();
 }
 
-void Node::DrainLogSoon() {
-  if (log_ != nullptr) log_->DrainSoon();
-}
-
 // If it fails, MergeLogs() does the work from the files.
 void Node::CompactLog() {
   CHECK(!is_writing());

@@ -107,9 +107,6 @@ class Node {
   void Forget(GroupId group, MemberId member);
   /// Forgets the members in the log that are not open, except those of these groups.
   void ForgetAllBut(const std::vector<GroupId>& groups);
-  /// Asks for the checkpoints that let the present files of the log go: after ten quiet seconds, or
-  /// else in a minute.
-  void DrainLogSoon();
   /// After the last checkpoints, so that MergeLogs() has little to do. It waits for the disk.
   /// REQUIRES: no Write() is under way, and none follows.
   void CompactLog();

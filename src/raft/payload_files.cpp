@@ -81,10 +81,10 @@ bool PayloadFiles::Finish(bool have_worked) {
   return false;
 }
 
-bool PayloadFiles::Remove(uint64_t segment) {
+bool PayloadFiles::Remove(uint64_t segment, bool (store::Disk::*remove)(const std::string&)) {
   for (auto at = files_.lower_bound({segment, 0}); at != files_.end() && at->first == segment;
        at = files_.erase(at)) {
-    if (!disk_.Discard(PathOf(*at))) return false;
+    if (!(disk_.*remove)(PathOf(*at))) return false;
   }
   return true;
 }

@@ -47,7 +47,8 @@ class PayloadFiles {
              std::optional<Written>& written);
   /// Ends a series of Write(). If they have not all worked, or this does not, their files go.
   bool Finish(bool have_worked);
-  bool Remove(uint64_t segment);
+  bool Remove(uint64_t segment,
+              bool (store::Disk::*remove)(const std::string&) = &store::Disk::Discard);
   void FreeBuffers() { std::string().swap(payload_.file); }
 
  private:

@@ -11,7 +11,6 @@ namespace {
 
 // An empty batch then shows that the last real one was whole.
 constexpr uint64_t kSealTicks = 10;
-constexpr uint64_t kDrainTicks = 100;
 
 // Returns the oldest segment with an entry that the next start needs, or kNever.
 uint64_t FirstNeededSegment(const MemberLog& member) {
@@ -102,6 +101,7 @@ void SharedLog::WriteHeld() {
   std::vector<GroupId> groups;
   if (!held_.Write(secret_, groups)) SyncNow();
   news_.insert(news_.end(), groups.begin(), groups.end());
+  EndDrainIfDone();
 }
 
 uint64_t SharedLog::Bytes() const {
@@ -110,17 +110,14 @@ uint64_t SharedLog::Bytes() const {
   return bytes;
 }
 
-void SharedLog::NoteCheckpoint() {
+void SharedLog::NoteCheckpoint(MemberLog& member) {
   may_free_ = true;
   review_due_ |= Bytes() > tuning_.log_bytes;
-}
-
-bool SharedLog::IsDrainDue() const {
-  if (drain_at_ != kNever) return ticks_ >= drain_at_ || quiet_ticks_ >= kDrainTicks;
-  if (quiet_ticks_ != kDrainTicks) return false;
-  return std::max(Bytes() + spare_.bytes + prepared_.bytes(), file_bytes_) >
-             tuning_.idle_log_bytes ||
-         segments_.size() > 2;
+  if (!std::exchange(member.pressed, false) || !is_draining()) return;
+  ++drain_checkpoints_;
+  // A review visits all members, so only the last checkpoint brings one before the next tick.
+  pressed_ -= std::min<size_t>(pressed_, 1);
+  review_due_ |= pressed_ == 0;
 }
 
 void SharedLog::Tick() {
@@ -134,18 +131,14 @@ void SharedLog::Tick() {
     std::string().swap(encoded_);
     payloads_.FreeBuffers();
   }
-  if (IsDrainDue()) {
-    drain_at_ = kNever;
-    drain_below_ = next_segment_;
-    held_.Expire();
-    wants_batch_ = wants_segment_ = true;
-  }
+  TickDrain();
   review_due_ |= std::exchange(may_free_, false) && segments_.size() > 1;
   if (review_due_ && !is_writing()) Review();
 }
 
 bool SharedLog::has_writes() const {
-  return is_queue_due() || state_changed_ || wants_batch_ ||
+  return is_queue_due() || state_changed_ || wants_batch_ || MayBeginAwaitedDrain() ||
+         (is_draining() && review_due_) ||
          (!segments_.empty() && segments_.front().number < free_below_);
 }
 
@@ -278,6 +271,7 @@ void SharedLog::Review() {
   if (file_ == nullptr || segments_.back().bytes == 0) return;
   const uint64_t pressed_below = PressedBelow();
   uint64_t first_needed = segments_.back().number;
+  pressed_ = 0;
   for (const auto& [key, member] : members_) {
     const uint64_t needed = FirstNeededSegment(*member);
     first_needed = std::min(first_needed, needed);
@@ -288,6 +282,8 @@ void SharedLog::Review() {
     if (!awaits_checkpoint && member->entries.base() <= member->checkpoint) {
       member->written = std::min(member->written, member->checkpoint);
       Enqueue(member);
+    } else {
+      ++pressed_;
     }
   }
   free_below_ = first_needed;
@@ -332,8 +328,11 @@ bool SharedLog::FreeSegments() {
     freed.insert(freed.end(), leftovers_.begin(), leftovers_.end());
     leftovers_.clear();
   }
+  // A file that is discarded stays readable for a moment.
+  const auto remove = is_draining() ? &store::Disk::Remove : &store::Disk::Discard;
   for (const uint64_t number : freed) {
-    if (!payloads_.Remove(number) || !disk_.Discard(PathOf(number))) leftovers_.insert(number);
+    if (!payloads_.Remove(number, remove) || !(disk_.*remove)(PathOf(number)))
+      leftovers_.insert(number);
   }
   return true;
 }

@@ -54,9 +54,10 @@ class SharedLog {
   /// HeldLog::Write(). It waits for the disk, also beside Write().
   void WriteHeld();
   /// A checkpoint may have made segments unnecessary.
-  void NoteCheckpoint();
-  /// The present segments have bytes that must not stay, however small the log is.
-  void DrainSoon() { drain_at_ = std::min(drain_at_, ticks_ + kDrainDelayTicks); }
+  void NoteCheckpoint(MemberLog& member);
+  /// Replaces all files, however small the log is. When the member's `drain` is kNone again, none
+  /// has an entry that its checkpoint covered at this call.
+  void Drain(MemberLog& member);
 
   void Tick();
   bool has_writes() const;
@@ -70,7 +71,8 @@ class SharedLog {
   bool WantsPreparation() const;
   PreparedSegment& prepared() { return prepared_; }
   bool is_writing() const { return writers_ > 0; }
-  /// The groups whose members have become more durable, held or `pressed` since the last call.
+  /// The groups whose members have become more durable, held, `pressed` or drained since the last
+  /// call.
   std::vector<GroupId> TakeNews() { return std::exchange(news_, {}); }
 
   // While no group runs (shared_log_moves.cpp).
@@ -118,9 +120,6 @@ class SharedLog {
   };
   struct Replay;
 
-  // A drain makes every active group checkpoint, so a busy log takes at most one a minute.
-  static constexpr uint64_t kDrainDelayTicks = 600;
-
   std::string PathOf(uint64_t segment) const;
 
   bool LoadSegment(uint64_t number, Replay& replay);
@@ -149,11 +148,21 @@ class SharedLog {
   bool SaveState();
   void SaveReach();
   uint64_t Bytes() const;
-  bool IsDrainDue() const;
   void Review();
   uint64_t PressedBelow() const;
   bool FreeSegments();
   void KeepSpare(const Segment& segment, std::vector<uint64_t>& freed);
+
+  // Drains (shared_log_drain.cpp).
+  /// One that nobody awaits: after ten quiet seconds, or else in a minute.
+  void DrainSoon();
+  void TickDrain();
+  void BeginDrain();
+  bool is_draining() const { return awaited_below_ != 0; }
+  bool MayBeginAwaitedDrain() const;
+  void BeginAwaitedDrain();
+  bool HasOldLeftovers() const;
+  void EndDrainIfDone();
 
   store::Disk& disk_;
   const Tuning& tuning_;
@@ -176,8 +185,12 @@ class SharedLog {
   uint64_t file_bytes_ = 0;            // with the zeros ahead
   uint64_t next_segment_ = 1;
   uint64_t next_batch_ = 1;
-  uint64_t free_below_ = 0;   // no member needs the segments before this one
-  uint64_t drain_below_ = 0;  // these must go, however small the log is
+  uint64_t free_below_ = 0;     // no member needs the segments before this one
+  uint64_t drain_below_ = 0;    // these must go, however small the log is
+  uint64_t awaited_below_ = 0;  // the same for the drain that members await; 0: none is under way
+  uint64_t drains_from_ = 0;    // the tick before which no such drain begins
+  size_t pressed_ = 0;          // the members whose checkpoints the last Review() has waited for
+  size_t drain_checkpoints_ = 0;
   uint64_t ticks_ = 0;
   uint64_t quiet_ticks_ = 0;
   uint64_t drain_at_ = kNever;  // the tick, unless the log is quiet earlier
@@ -198,6 +211,7 @@ class SharedLog {
   bool sealed_ = true;  // the last batch is empty
   bool wants_batch_ = false;
   bool wants_segment_ = false;
+  bool wants_drain_ = false;
   bool may_free_ = false;
   bool review_due_ = false;
 };

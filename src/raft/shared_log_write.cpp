@@ -18,7 +18,9 @@ constexpr uint64_t kLogRecordBytesMax = 128;  // without entries; also for the h
 LogRecord NextRecord(const MemberLog& member) {
   SIMULATOR_CHECK(member.commit <= member.entries.last());
   SIMULATOR_CHECK(!member.lost);
-  return LogRecord::Behind(std::max(member.written, member.entries.base()), member);
+  // What a checkpoint covers may be what a drain has to remove.
+  return LogRecord::Behind(std::max({member.written, member.entries.base(), member.checkpoint}),
+                           member);
 }
 
 }  // namespace
@@ -28,7 +30,7 @@ LogRecord NextRecord(const MemberLog& member) {
 bool SharedLog::MayOverlap() const {
   if (!allows_overlap_ || !has_overlap_format_ || !is_queue_due() || batches_.empty() ||
       batches_.size() == kBatchesInFlightMax || batches_.front().state != Batch::State::kInFlight ||
-      has_failed_ || state_changed_ || wants_segment_ || review_due_)
+      has_failed_ || state_changed_ || wants_segment_ || review_due_ || MayBeginAwaitedDrain())
     return false;
   // An empty segment is used again after a failure, so it must have no batch behind its first.
   if (segments_.back().bytes == 0 || IsSegmentDue() || segments_.front().number < free_below_ ||
@@ -47,10 +49,12 @@ bool SharedLog::MayOverlap() const {
 }
 
 bool SharedLog::Write() {
+  if (!is_writing() && MayBeginAwaitedDrain()) BeginAwaitedDrain();
   if (review_due_) Review();
   ++writers_;
   const bool written = WriteQueued() && (writers_ > 1 || FreeSegments());
   if (--writers_ == 0 && review_due_) Review();
+  EndDrainIfDone();
   return written;
 }
 
@@ -166,8 +170,11 @@ void SharedLog::OnDurable(const Batch& batch) {
   held_.OnBatchDurable(batch.held_number);
   // With others in flight, an empty batch has not shown that they were whole.
   sealed_ = batch.records.empty() && batch.overlap == 0;
+  // The drain has found this segment empty, perhaps after a failed write that has left bytes.
+  wants_segment_ |= segments_.back().number < awaited_below_;
   wants_batch_ = wants_segment_;
   may_free_ = true;
+  review_due_ |= is_draining() && pressed_ == 0;
   for (size_t i = 0; i < batch.members.size(); ++i) {
     MemberLog& member = *batch.members[i];
     const LogRecord& record = batch.records[i];

@@ -8,6 +8,7 @@
 #include "base/go_text.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/capacity_check.h"
+#include "jetstream/api/request_parts.h"
 #include "jetstream/api/stream_info.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/offload/stream_offload.h"
@@ -57,18 +58,6 @@ struct InfoRequest {
     field("offset", self.offset);
     field("deleted_details", self.deleted_details);
     field("subjects_filter", self.subjects_filter);
-  }
-};
-
-struct DeleteRequest {
-  using IsObject = void;
-  uint64_t sequence = 0;
-  bool no_erase = false;
-
-  template <class F, class Self>
-  static void Fields(F& field, Self& self) {
-    field("seq", self.sequence);
-    field("no_erase", self.no_erase);
   }
 };
 
@@ -141,20 +130,6 @@ size_t WritePage(const PageRequest& page, size_t total, size_t limit, json::Writ
 }
 
 // The stream that a request names. Null: the answer says so.
-Stream* FindStream(const ApiRequest& request, ApiAnswer& answer) {
-  Stream* const stream = request.account.Find(request.names[0]);
-  if (stream == nullptr) answer.Fail(StreamNotFound());
-  return stream;
-}
-
-// False: the answer says why.
-template <class Body>
-bool ReadBody(const ApiRequest& request, ApiAnswer& answer, Body& body) {
-  const std::string wrong = ReadFields(request.message.body, request.rules, body);
-  if (!wrong.empty()) answer.Fail(InvalidJson(wrong));
-  return wrong.empty();
-}
-
 void WriteLimits(const AccountLimits& limits, json::Writer& json) {
   json.Key("limits");
   json.BeginObject();
@@ -475,34 +450,6 @@ void GetMessage(const ApiRequest& request, ApiAnswer& answer) {
       [&context, wanted, since_ms, later = DeferredAnswer(request, answer)] {
         return later.Try([&](ApiAnswer& own) { return TryGet(context, wanted, since_ms, own); });
       });
-}
-
-void DeleteMessage(const ApiRequest& request, ApiAnswer& answer) {
-  if (request.IsEmpty()) return answer.Fail(BadRequest());
-  DeleteRequest wanted;
-  if (!ReadBody(request, answer, wanted)) return;
-  Stream* const stream = FindStream(request, answer);
-  if (stream == nullptr) return;
-  if (stream->config().sealed) return answer.Fail({10109, "invalid operation on sealed stream"});
-  if (stream->config().deny_delete) {
-    return answer.Fail({10057, "message delete not permitted", 500});
-  }
-  if (stream->config().storage ==
-      Storage::kFile) {  // the reference's two stores answer differently
-    const store::LogState& state = stream->log().state();
-    if (wanted.sequence > state.last_sequence) return answer.Fail({10057, "stream store EOF", 500});
-    if (wanted.sequence < state.first_sequence) {
-      return answer.Fail({10057, "no message found", 500});
-    }
-  }
-  if (stream->log().PrepareRemoval(wanted.sequence) == nullptr &&
-      stream->log().Has(wanted.sequence))
-    return answer.Fail(stream->storage().ReadError());
-  if (!wanted.no_erase) stream->Apply(op::Erase{wanted.sequence});
-  if (!stream->Remove(wanted.sequence)) {
-    return answer.Fail({10043, "sequence " + std::to_string(wanted.sequence) + " not found"});
-  }
-  answer.json().Member("success", true);
 }
 
 }  // namespace martlet::jetstream

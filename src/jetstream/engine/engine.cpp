@@ -326,15 +326,19 @@ void Engine::Stop() {
   stops_ = true;
   if (cluster_ != nullptr) cluster_->Stop();
   strands_.ForEach([&](Strand& strand) {
-    if (strand.stream == nullptr || (!strand.is_suspended() && !strand.committer().has_pending() &&
-                                     strand.stream->consumers().empty())) {
+    if (strand.stream == nullptr ||
+        (!strand.is_suspended() && !strand.committer().has_pending() &&
+         strand.stream->consumers().empty() && strand.stream->waiting_answers().empty())) {
       return;
     }
     ++unsettled_;
     strand.Post([this](Strand& own) {
       // Its successor goes on serving them, or else Leadership ends them.
       const bool has_successor = own.member != nullptr && ReplicaOf(own)->has_other_voters();
-      if (own.stream != nullptr && !has_successor) TellShutdown(*own.stream);
+      if (own.stream != nullptr && !has_successor) {
+        own.stream->waiting_answers().End();
+        TellShutdown(*own.stream);
+      }
       --unsettled_;
     });
   });

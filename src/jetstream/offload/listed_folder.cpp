@@ -30,6 +30,13 @@ std::string ObjectName(const OffloadObject& object) {
   return absl::StrCat(kObjectPrefix, object.first, "-", object.last, "-", absl::Hex(object.id));
 }
 
+bool IsObjectOf(std::string_view name, uint64_t sequence) {
+  if (!name.starts_with(kObjectPrefix)) return false;
+  name.remove_prefix(std::string_view(kObjectPrefix).size());
+  return NumberInName(name, 10).value_or(0) <= sequence &&
+         sequence <= NumberInName(name.substr(name.find('-') + 1), 10).value_or(UINT64_MAX);
+}
+
 std::string RemovalsName(const OffloadObject& object) {
   return absl::StrCat(std::string(kRemovalsPrefix), object.first, "-", object.last, "-",
                       absl::Hex(object.removals_id));

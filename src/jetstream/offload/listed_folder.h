@@ -27,6 +27,8 @@ inline constexpr const char* kManifestName = "manifest";
 inline constexpr const char* kPermanentClaim = "claim-manifest";
 
 std::string ObjectName(const OffloadObject& object);
+/// Whether that is the name of an object whose range has the sequence.
+bool IsObjectOf(std::string_view name, uint64_t sequence);
 /// REQUIRES: it has a removals_id.
 std::string RemovalsName(const OffloadObject& object);
 void AddFilesOf(const OffloadObject& object, std::vector<std::string>& names);

@@ -86,7 +86,14 @@ void ManifestKeeper::OnUnreadable() {
   if (now_ms() >= follow_again_at_ms_ && !is_granted()) followed_token_ = 0;
 }
 
-void ManifestKeeper::OnDoubt() {
+bool ManifestKeeper::AwaitsSweep(uint64_t sequence) {
+  if (sequence > unswept_up_to_) return false;
+  sweep_at_ms_ = 0;
+  return true;
+}
+
+void ManifestKeeper::OnDoubt(uint64_t last) {
+  unswept_up_to_ = std::max(unswept_up_to_, last);
   check_at_ms_ = 0;
   late_uploads_until_ms_ = now_ms() + kLateUploadMs;
   sweep_at_ms_ = std::min(sweep_at_ms_, late_uploads_until_ms_);
@@ -216,10 +223,11 @@ bool ManifestKeeper::TrySweep() {
         now_ms() < late_uploads_until_ms_ ? late_uploads_until_ms_ : now_ms() + kRenewManifestMs;
     check_.Suspect(outcome->missing);
     OffloadChange change = {.folder = state().folder(), .abandoned = std::move(outcome->abandoned)};
-    if (change.abandoned.empty()) return;
+    const auto finish = [this] { unswept_up_to_ = 0; };
+    if (change.abandoned.empty()) return finish();
     base::RareState("a sweep finds unused objects");
     Prepare(change);
-    steps_.Record(std::move(change));
+    steps_.Record(std::move(change), finish);
   });
   return true;
 }

@@ -23,7 +23,10 @@ std::string ConfigText(const StreamConfig& config);
 class ManifestKeeper final : public OffloadPart {
  public:
   ManifestKeeper(Context& context, OffloadSteps& steps, ObjectCheck& check)
-      : OffloadPart(context), steps_(steps), check_(check) {}
+      : OffloadPart(context),
+        steps_(steps),
+        check_(check),
+        unswept_up_to_(state().empty() ? 0 : log().state().last_sequence) {}
 
   /// REQUIRES: the folder has a ManifestRecord.
   bool TryStep();
@@ -35,8 +38,10 @@ class ManifestKeeper final : public OffloadPart {
   /// Makes the change the next generation. REQUIRES: may_change().
   void Prepare(OffloadChange& change);
 
-  /// An upload has failed, and may have left an object.
-  void OnDoubt();
+  /// An upload of messages up to that sequence has failed, and may have left an object.
+  void OnDoubt(uint64_t last);
+  /// Whether such an object, or one of an earlier leader, may have the message. A sweep follows.
+  bool AwaitsSweep(uint64_t sequence);
   /// An object cannot be read, perhaps because another copy has taken the folder over.
   void OnUnreadable();
 
@@ -65,6 +70,7 @@ class ManifestKeeper final : public OffloadPart {
 
   OffloadSteps& steps_;
   ObjectCheck& check_;
+  uint64_t unswept_up_to_;
   ManifestFollower follower_{context_, steps_};
   OffloadRetry retry_;
   OffloadRetry follow_retry_;

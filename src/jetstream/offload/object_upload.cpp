@@ -38,8 +38,10 @@ size_t ObjectUpload::RangeOf(uint64_t sequence) const {
                              ranges_.begin());
 }
 
-void ObjectUpload::OnErased(uint64_t sequence) {
-  if (sequence >= ranges_.front().first && sequence < next_) with_erased_.insert(RangeOf(sequence));
+bool ObjectUpload::OnErased(uint64_t sequence) {
+  if (sequence < ranges_.front().first || sequence >= next_) return false;
+  with_erased_.insert(RangeOf(sequence));
+  return true;
 }
 
 void ObjectUpload::Pack() {

@@ -26,8 +26,9 @@ class ObjectUpload final : public OffloadPart {
   bool Continue();
   const std::string& error() const { return error_; }
   std::vector<OffloadObject> Objects() const;
-  /// An object that has the message already is marked, and written anew later.
-  void OnErased(uint64_t sequence);
+  /// An object that has the message already is marked, and written anew later. Returns whether
+  /// there is one.
+  bool OnErased(uint64_t sequence);
 
  private:
   size_t RangeOf(uint64_t sequence) const;

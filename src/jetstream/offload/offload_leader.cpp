@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "jetstream/group_member.h"
+#include "jetstream/offload/listed_folder.h"
 #include "jetstream/offload/offload_settings.h"
 #include "jetstream/offload/shard_offload.h"
 #include "jetstream/shared/meta_state.h"
@@ -29,10 +30,22 @@ void OffloadLeader::Work() {
   reader_.set_may_be_outdated(has_manifest() && obstacle_.empty() && manifest_->may_be_outdated());
   if (steps_.is_busy() || (!has_ended && !IsDue(decides_at_ms_))) return;
   if (std::exchange(is_uploading_, false))
-    has_manifest() ? manifest_->OnDoubt() : claims_->OnDoubt();
+    has_manifest() ? manifest_->OnDoubt(uploads_up_to_) : claims_->OnDoubt();
   decides_at_ms_ = now_ms() + kDecideMs;
   obstacle_ = Obstacle();
   obstacle_.empty() ? Decide() : WakeAt(decides_at_ms_);
+}
+
+bool OffloadLeader::AwaitsErasure(uint64_t sequence) {
+  const OffloadObject* const object = state().Find(sequence);
+  const auto covers = [&](const std::string& name) { return IsObjectOf(name, sequence); };
+  if ((object == nullptr || !object->has_erased) && !steps_.has_erased() &&
+      std::ranges::none_of(state().removals(), covers) &&
+      !(has_manifest() && manifest_->AwaitsSweep(sequence)))
+    return false;
+  decides_at_ms_ = 0;
+  if (context_.member != nullptr && !state().is_saved()) context_.member->SaveBy(now_ms());
+  return true;
 }
 
 // Damage can take the mark of a removal. A message leaves the objects only through a recorded
@@ -159,8 +172,9 @@ bool OffloadLeader::TryFollowRecall() {
 
 bool OffloadLeader::TryEndRecall() {
   const uint64_t recall = state().folder().recall;
-  if (recall == 0 || log().offloaded_bytes() > 0 || context_.stream->has_backups() ||
-      !IsDue(recall_check_at_ms_) || !steps_.Begin(recall_retry_))
+  // An erasure could not follow the deletion of the whole folder.
+  if (recall == 0 || !context_.stream->waiting_answers().empty() || log().offloaded_bytes() > 0 ||
+      context_.stream->has_backups() || !IsDue(recall_check_at_ms_) || !steps_.Begin(recall_retry_))
     return false;
   if (context_.member == nullptr || state().objects().empty()) {
     steps_.Record({});
@@ -185,8 +199,7 @@ bool OffloadLeader::TryDrop() {
   if (context_.stream->has_backups() || !IsDue(record_retry_.not_before_ms)) return false;
   const store::LogBlocks& blocks = store::LogStubs(log()).blocks();
   const uint64_t gaps = context_.stream->storage().inner_removals();
-  const bool scans_all = (scanned_gaps_ != gaps || (state().has_erased() && to_rewrite_.empty())) &&
-                         IsDue(scans_from_ms_);
+  const bool scans_all = scanned_gaps_ != gaps && IsDue(scans_from_ms_);
   if (scans_all) {
     scanned_gaps_ = gaps;
     scans_from_ms_ = now_ms() + blocks.size();  // so that it takes a fixed share of the time
@@ -208,7 +221,7 @@ bool OffloadLeader::TryDrop() {
       const bool is_sparse =
           2 * left < object.messages &&
           2 * left <= object.last - std::max(object.first, log().state().first_sequence);
-      if (object.has_erased || is_sparse) to_rewrite_.push_back(object.first);
+      if (is_sparse) to_rewrite_.push_back(object.first);
       if (has_manifest() && log().removed() > 0 && left != object.recorded_messages())
         with_removals_.push_back(object.first);
       continue;
@@ -284,6 +297,14 @@ bool OffloadLeader::TryRecordRemovals() {
 
 bool OffloadLeader::TryRewrite() {
   std::erase_if(to_rewrite_, [this](uint64_t first) { return state().Find(first) == nullptr; });
+  if (state().has_erased() && rewrite_retry_.error.empty()) {
+    // They go first, because a client may wait.
+    for (const OffloadObject& object : state().objects()) {
+      if (!object.has_erased) continue;
+      std::erase(to_rewrite_, object.first);
+      to_rewrite_.insert(to_rewrite_.begin(), object.first);
+    }
+  }
   if (to_rewrite_.empty()) rewrite_retry_ = {};
   if (to_rewrite_.empty() || context_.stream->has_backups() || context_.stream->has_work() ||
       !steps_.Begin(rewrite_retry_))
@@ -292,6 +313,7 @@ bool OffloadLeader::TryRewrite() {
   std::ranges::rotate(to_rewrite_, to_rewrite_.begin() + 1);
   const OffloadObject old = *state().Find(to_rewrite_.back());
   is_uploading_ = true;
+  uploads_up_to_ = old.last;
   steps_.Upload({{old.first, old.last}}, [this, old](std::vector<OffloadObject> objects) {
     // It may need a message that was removed meanwhile.
     if (context_.stream->has_backups()) return;
@@ -334,6 +356,7 @@ bool OffloadLeader::TryUpload() {
   if (ranges.empty()) upload_retry_ = {};
   if (ranges.empty() || !steps_.Begin(upload_retry_)) return false;
   is_uploading_ = true;
+  uploads_up_to_ = ranges.back().last;
   gathers_until_ms_ = now_ms() + kGatherObjectMs;
   steps_.Upload(std::move(ranges), [this](std::vector<OffloadObject> objects) {
     if (log().removed() > 0) scanned_gaps_ = UINT64_MAX;

@@ -27,6 +27,9 @@ class OffloadLeader final : public OffloadPart {
   /// In each turn.
   void Work();
   void OnErased(uint64_t sequence) { steps_.OnErased(sequence); }
+  /// Whether an object may still have that erased message. If so, it hurries the steps that are
+  /// left. REQUIRES: the erasure is committed.
+  bool AwaitsErasure(uint64_t sequence);
   /// The reports of the members so far no longer count.
   void RestartRecall() { recall_ = 0; }
 
@@ -83,6 +86,7 @@ class OffloadLeader final : public OffloadPart {
   std::vector<uint64_t> to_rewrite_;     // first sequences
   std::vector<uint64_t> with_removals_;  // likewise; these are not recorded yet
   uint64_t first_sequence_at_ms_ = 0;
+  uint64_t uploads_up_to_ = 0;  // the last sequence of the last upload
   bool is_uploading_ = false;
   bool has_rewritten_ = false;
 };

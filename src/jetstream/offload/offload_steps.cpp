@@ -11,6 +11,7 @@ namespace martlet::jetstream {
 bool OffloadSteps::Begin(OffloadRetry& retry) {
   if (!IsDue(retry.not_before_ms)) return false;
   retry_ = &retry;
+  has_erased_ = false;
   context_.WantWork();
   return true;
 }
@@ -90,7 +91,7 @@ void OffloadSteps::Upload(std::vector<UploadRange> ranges,
 }
 
 void OffloadSteps::OnErased(uint64_t sequence) {
-  if (upload_ != nullptr) upload_->OnErased(sequence);
+  if (upload_ != nullptr) has_erased_ |= upload_->OnErased(sequence);
 }
 
 }  // namespace martlet::jetstream

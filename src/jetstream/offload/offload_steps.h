@@ -45,6 +45,8 @@ class OffloadSteps final : public OffloadPart {
 
   /// See ObjectUpload.
   void OnErased(uint64_t sequence);
+  /// Whether the present step has uploaded an erased message, in an object that has no row yet.
+  bool has_erased() const { return is_busy() && has_erased_; }
 
  private:
   bool IsActionDone();
@@ -56,6 +58,7 @@ class OffloadSteps final : public OffloadPart {
   std::unique_ptr<ObjectUpload> upload_;
   uint64_t awaited_changes_ = 0;
   uint64_t overdue_at_ms_ = UINT64_MAX;
+  bool has_erased_ = false;
 };
 
 }  // namespace martlet::jetstream

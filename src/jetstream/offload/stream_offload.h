@@ -43,6 +43,10 @@ class StreamOffload final : public OffloadPart {
 
   /// Before the leader removes the message.
   void OnErased(uint64_t sequence);
+  /// See OffloadLeader.
+  bool AwaitsErasure(uint64_t sequence) {
+    return !state().empty() && (leader_ == nullptr || leader_->AwaitsErasure(sequence));
+  }
   void OnStreamEnded();
   void OnStubsCopied() {
     if (leader_ != nullptr) leader_->RestartRecall();

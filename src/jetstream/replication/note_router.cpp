@@ -30,6 +30,7 @@ struct Destination {
   unsigned operator()(const note::PieceRequest& one) const { return cluster.ShardOf(one.key); }
   unsigned operator()(const note::Piece& one) const { return cluster.ShardOf(one.key); }
   unsigned operator()(const note::Dropped& one) const { return cluster.ShardOf(one.key); }
+  unsigned operator()(const note::Erasure& one) const { return cluster.ShardOf(one.key); }
   unsigned operator()(const note::Receipt& one) const {
     return one.key.name.empty() ? 0 : cluster.ShardOf(one.key);
   }
@@ -77,6 +78,13 @@ struct Dispatcher {
   void operator()(note::Dropped& list) const {
     if (Replica* const replica = cluster.replicas().Find(list.key))
       replica->dropped.OnNote(std::move(list));
+  }
+  void operator()(note::Erasure& erasure) const {
+    Replica* const replica = cluster.replicas().Find(erasure.key);
+    if (replica != nullptr && replica->group().id() == erasure.group)
+      return replica->erasure.OnNote(from, erasure);
+    // Files that it cannot load, or has yet to replace, are those of a replica out of service.
+    if (!std::exchange(erasure.is_answer, true)) cluster.notes().Send(from, std::move(erasure));
   }
   void operator()(note::MetaCopy& copy) const {
     cluster.meta().OnCopy(std::move(copy));

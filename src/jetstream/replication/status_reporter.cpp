@@ -103,7 +103,8 @@ void StatusReporter::SendStatus() {
       .lacks_bucket = engine_.directory.totals().shards_without_bucket > 0,
       .offload_room = OffloadRoom::Of(engine_.directory.totals(), settings.options.max_store_bytes,
                                       engine_.disk_room())
-                          .Level()};
+                          .Level(),
+      .confirms_erasures = true};
   for (const std::string& account : all.accounts) status.usage.push_back(OwnUsage(account));
   for (const auto& [id, server] : cluster_.state().servers()) {
     if (server.removed_ns == 0) status.stores.push_back({id, server.joined_revision});

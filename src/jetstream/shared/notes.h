@@ -206,6 +206,9 @@ struct Copy {
   std::optional<StreamRecord> rest = {};
   std::vector<uint64_t> ranges = {};  // of the messages that exist: first and last of each
   uint64_t first_sequence = 0;        // all before it are removed; 0: it is not known
+  /// See ReplicaRecord; UINT64_MAX: it is not known. A member with another one erases all messages
+  /// that the copy removes.
+  uint64_t erased_index = 0;
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -216,6 +219,7 @@ struct Copy {
     field("rest", self.rest);
     field("ranges", self.ranges);
     field("first_sequence", self.first_sequence);
+    field("erased_index", self.erased_index);
   }
 };
 
@@ -442,6 +446,23 @@ struct Dropped {
   }
 };
 
+/// A leader asks whether a replica has done the erasures up to an entry. See ReplicaErasure.
+struct Erasure {
+  using IsObject = void;
+  StreamKey key = {};
+  GroupId group = 0;
+  uint64_t index = 0;
+  bool is_answer = false;  // it has, or it is out of service and does them on its return
+
+  template <class F, class Self>
+  static void Fields(F& field, Self& self) {
+    field("key", self.key);
+    field("group", self.group);
+    field("index", self.index);
+    field("is_answer", self.is_answer);
+  }
+};
+
 }  // namespace note
 
 /// The index of each kind is its first byte, so new ones go to the end.
@@ -449,7 +470,7 @@ using Note =
     std::variant<note::Status, note::Members, note::Lost, note::Register, note::Request,
                  note::Question, note::Answer, note::CopyRequest, note::Copy, note::MetaCopy,
                  note::Fetch, note::Fetched, note::Transfer, note::MetaTransfer, note::Receipt,
-                 note::PieceRequest, note::Piece, note::Dropped>;
+                 note::PieceRequest, note::Piece, note::Dropped, note::Erasure>;
 
 std::string WriteNote(const Note& note);
 /// Nothing: it is malformed, or of a kind that this release does not know.

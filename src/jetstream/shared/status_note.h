@@ -131,6 +131,7 @@ struct Status {
   bool records_requests = false;              // and takes Dropped; 0.3.0 does not
   std::optional<bool> lacks_bucket = {};      // see BucketWatch; 0.3.0 does not say
   RoomLevel offload_room = RoomLevel::kEnough;
+  bool confirms_erasures = false;  // 0.4.0 does not
 
   bool IsCutOff(const std::string& account) const {
     return std::binary_search(cut_off.begin(), cut_off.end(), account);
@@ -165,6 +166,7 @@ struct Status {
     field("records_requests", self.records_requests);
     field("lacks_bucket", self.lacks_bucket);
     field("offload_room", self.offload_room);
+    field("confirms_erasures", self.confirms_erasures);
   }
 };
 

@@ -222,7 +222,8 @@ struct ReplicaRecord {
   raft::GroupId damaged_in = 0;  // the group in which its files were last found to be damaged
   std::vector<uint64_t> damaged_ranges = {};  // the bounds of what its loads have missed
   uint64_t reserved = 0;                      // by the last entry; see SequenceReservation
-  bool must_skip = false;  // to that sequence, because answered messages may be lost
+  bool must_skip = false;     // to that sequence, because answered messages may be lost
+  uint64_t erased_index = 0;  // the last entry that has erased a message
 
   template <class F, class Self>
   static void Fields(F& field, Self& self) {
@@ -241,6 +242,7 @@ struct ReplicaRecord {
     field.Optional("damaged_ranges", self.damaged_ranges);
     field.Optional("reserved", self.reserved);
     field.Optional("must_skip", self.must_skip);
+    field.Optional("erased_index", self.erased_index);
   }
 };
 

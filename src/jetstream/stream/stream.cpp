@@ -123,6 +123,7 @@ void Stream::Update(StreamConfig config) {
 void Stream::OnDeleted() {
   consumers_.DeleteAll();
   jobs_.Cancel();
+  waiting_answers_.End();
   sources_.Stop(true);
 }
 
@@ -158,6 +159,7 @@ void Stream::ContinueWork(absl::FunctionRef<bool()> is_awaited) {
 }
 
 void Stream::EndTurn() {
+  waiting_answers_.Continue();
   sources_.Fetch();
   sources_.OfferOriginGets();
   ReportUsage();

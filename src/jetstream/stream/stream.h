@@ -28,6 +28,7 @@
 #include "jetstream/stream/stream_scheduler.h"
 #include "jetstream/stream/stream_storage.h"
 #include "jetstream/stream/stream_writer.h"
+#include "jetstream/stream/waiting_answers.h"
 #include "jetstream/stream_catalog.h"
 #include "store/message_log.h"
 
@@ -81,6 +82,7 @@ class Stream {
   StreamIntake& intake() { return intake_; }
   RecentIds& recent_ids() { return writer_.ids(); }
   StreamJobs& jobs() { return jobs_; }
+  WaitingAnswers& waiting_answers() { return waiting_answers_; }
   StreamExpiry& expiry() { return expiry_; }
   ConsumerSet& consumers() { return consumers_; }
   const ConsumerSet& consumers() const { return consumers_; }
@@ -219,6 +221,7 @@ class Stream {
   StreamStorage storage_;
   const store::MessageLog& log_ = storage_.log();
   StreamJobs jobs_{context_};
+  WaitingAnswers waiting_answers_{context_};
   ConsumerSet consumers_{*this};
   StreamRetention retention_{*this};
   StreamWriter writer_{*this};

@@ -105,6 +105,8 @@ class StreamStorage {
   /// Of messages other than the first, in this run.
   uint64_t inner_removals() const { return inner_removals_; }
   bool is_changed() const { return changed_; }
+  /// Without a replica: whether a block or a journal may still have an erased message.
+  bool has_unerased() const { return erases_ || has_unerased_ || !log_.is_erased(); }
   /// Asks for a commit that puts into the files what only the journal has.
   void WantWrites() {
     if (!log_.has_late_writes()) return;

@@ -153,7 +153,8 @@ bool EngineHandover::is_idle() const {
   return engine_.strands->AllOf([](Strand& strand) {
     return (strand.member != nullptr && strand.stream == nullptr) ||
            (!strand.is_suspended() && !strand.runnable().linked() &&
-            !strand.commits->has_pending());
+            !strand.commits->has_pending() &&
+            (strand.stream == nullptr || strand.stream->waiting_answers().empty()));
   });
 }
 

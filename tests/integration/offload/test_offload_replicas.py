@@ -127,7 +127,7 @@ def test_a_rescued_replica_reads_an_object_that_was_rewritten_in_its_absence(sta
     before = set(o.objects(tmp_path))
     cluster.app.change("STREAM.MSG.DELETE.S", seq=7)
     del sent[7]
-    wait_for(lambda: before - set(o.objects(tmp_path)), "the object with the erased message goes")
+    assert before - set(o.objects(tmp_path)), "the object with the erased message has gone"
     for member in others:
         member.kill()
     survivor.start()

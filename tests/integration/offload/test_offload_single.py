@@ -73,10 +73,24 @@ def test_purges_limits_and_erasures_reach_the_bucket(start, bucket):
     before = set(o.objects(bucket))
     app.change("STREAM.MSG.DELETE.S", seq=40)
     del sent[40]
-    wait_for(lambda: before - set(o.objects(bucket)), "the object with the erased message goes")
+    assert before - set(o.objects(bucket)), "the object with the erased message has gone"
     assert app.messages("S") == sent
     app.update("S", max_age=SECOND_NS, duplicate_window=SECOND_NS)
     wait_for(lambda: not o.objects(bucket), "expired objects go")
+
+
+def test_an_erasure_is_not_confirmed_while_the_bucket_has_the_message(start, bucket):
+    _, app = start()
+    sent = o.offloaded_stream(app)
+    holder, = bucket.glob("*/data-1-*")
+    away = holder.rename(holder.with_suffix(".away"))  # so it cannot be read for its rewriting
+    for _ in range(2):
+        assert "not yet erased from the bucket" in app.try_api("STREAM.MSG.DELETE.S", seq=2)["error"]["description"]
+    away.rename(holder)
+    wait_for(lambda: error_code(app.try_api("STREAM.MSG.DELETE.S", seq=2)) == 10043, "the erasure ends")
+    assert not holder.exists()
+    del sent[2]
+    assert app.messages("S") == sent
 
 
 def test_max_file_counts_the_disk_and_max_bytes_all(start):

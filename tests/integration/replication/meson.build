@@ -4,7 +4,7 @@ if is_variable('martlet_server') and has_replication
   faults_env = is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {}
   confirming = is_variable('data_cli') ? ['--martlet', data_cli] : []
   foreach backend : cluster_backends
-    foreach name : ['cluster_reports', 'confirm_stores', 'failover', 'kubernetes', 'leader_transfer', 'mistakes',
+    foreach name : ['cluster_reports', 'confirm_stores', 'erasure', 'failover', 'kubernetes', 'leader_transfer', 'mistakes',
                     'one_seed', 'placement', 'raft_connections', 'recovery',
                     'replicated_consumers', 'replicated_streams', 'store_identity', 'stream_shards',
                     'system_requests', 'unsynced', 'with_other_features', 'work_queues']

@@ -275,6 +275,15 @@ class Cluster:
             raise failures[0]
 
 
+def files_with(members, text):
+    found = []
+    for path in (path for member in members for path in member.store.rglob("*")):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            if text in path.read_bytes():
+                found.append(path)
+    return found
+
+
 def flip_byte(path, offset):
     with open(path, "r+b") as file:
         byte = os.pread(file.fileno(), 1, offset)

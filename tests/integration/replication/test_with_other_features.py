@@ -1,5 +1,4 @@
 """Replication together with accounts, permissions, reloads, domains, encryption and backups."""
-import contextlib
 import json
 import time
 
@@ -7,7 +6,7 @@ import pytest
 
 from backups import back_up, restore
 from harness import PATIENCE_SECONDS, wait_for
-from replicated import accounts
+from replicated import accounts, files_with
 from roaming_client import error_code
 
 
@@ -252,20 +251,11 @@ def test_members_encrypt_with_keys_of_their_own(new_cluster):
     assert app.pull(stream, "classified", 1)[0].sequence == 3
 
 
-def files_with(cluster, text):
-    found = []
-    for path in (path for member in cluster.members for path in member.store.rglob("*")):
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-            if text in path.read_bytes():
-                found.append(path)
-    return found
-
-
 def wait_until_in_no_file(cluster, text):
     def is_gone():
         time.sleep(0.2)
-        return not files_with(cluster, text)
-    wait_for(is_gone, lambda: f"{text} leaves {files_with(cluster, text)}")
+        return not files_with(cluster.members, text)
+    wait_for(is_gone, lambda: f"{text} leaves {files_with(cluster.members, text)}")
 
 
 def test_a_first_key_leaves_nothing_plain_on_a_member(new_cluster):
@@ -275,7 +265,7 @@ def test_a_first_key_leaves_nothing_plain_on_a_member(new_cluster):
     cluster.restart_in_turn()
     sent[cluster.app.put("classified.a", b"classified too")] = b"classified too"
     assert {"meta", "raft"} <= {path.relative_to(member.store / "martlet").parts[0].partition(".")[0]
-                                for member in cluster.members for path in files_with(cluster, b"classified")
+                                for member in cluster.members for path in files_with(cluster.members, b"classified")
                                 if path.is_relative_to(member.store)}
     for member in cluster.members:
         member.kill()
@@ -284,19 +274,6 @@ def test_a_first_key_leaves_nothing_plain_on_a_member(new_cluster):
     wait_until_in_no_file(cluster, b"classified")
     cluster.restart_all()
     cluster.check_copies("classified", sent)
-
-
-def test_an_erased_message_leaves_the_raft_log(new_cluster):
-    cluster = new_cluster()
-    app = cluster.app
-    app.add_stream("S")
-    app.put("S.a", "classified")
-    app.put("S.a", "public")
-    assert files_with(cluster, b"classified")
-    app.change("STREAM.MSG.DELETE.S", seq=1)
-    wait_until_in_no_file(cluster, b"classified")
-    cluster.restart_all()
-    cluster.check_copies("S", {2: b"public"})
 
 
 def test_a_domain_has_both_prefixes(new_cluster):

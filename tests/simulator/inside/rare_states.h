@@ -20,6 +20,7 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a leader may lack held entries",
     "a leader skips reserved sequences",
     "a segment begins in a prepared file",
+    "a drain begins for an erasure",
     "batches of the journal overlap",
     "a checkpoint is written",
     "a copy is installed",

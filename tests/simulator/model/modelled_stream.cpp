@@ -1,10 +1,12 @@
 #include "model/modelled_stream.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 #include <absl/strings/substitute.h>
 
 #include "os/trace.h"
+#include "store_files.h"
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
@@ -160,16 +162,52 @@ void ModelledStream::RemoveSome() {
   // The commit of a deletion would cover the purge too.
   const bool purges_alone = below != 0 && chance_.OneIn(2);
   std::vector<uint64_t> deleted(purges_alone ? 0 : static_cast<size_t>(chance_.Between(1, 3)));
+  std::vector<bool> erases;
   for (uint64_t& sequence : deleted) {
     sequence = PickSequence();
-    requests.push_back(
-        {"$JS.API.STREAM.MSG.DELETE.MODEL",
-         absl::Substitute(R"({"seq":$0,"no_erase":$1})", sequence, !chance_.OneIn(4))});
+    erases.push_back(chance_.OneIn(4));
+    requests.push_back({"$JS.API.STREAM.MSG.DELETE.MODEL",
+                        absl::Substitute(R"({"seq":$0,"no_erase":$1})", sequence, !erases.back())});
   }
   if (below != 0) requests.push_back(purge("seq", below));
-  AskAll(requests, /*it is not there*/ {10043, 10057});
-  for (const uint64_t sequence : deleted) model_.Remove(sequence, Now());
+  const std::vector<Message> answers = AskAll(requests, /*it is not there*/ {10043, 10057});
+  for (size_t at = 0; at < deleted.size(); ++at) {
+    model_.Remove(deleted[at], Now());
+    if (erases[at] && JsonField(answers[at].body, "success") == "true") erased_.insert(deleted[at]);
+    if (!world_.has_failures() && absl::StrContains(answers[at].body, "not yet erased"))
+      Fail("an erasure takes too long", answers[at].body);
+  }
   model_.Purge(filter, below, 0, Now());
+  if (world_.faults == Faults::kNone && !world_.moved_streams.contains("MODEL")) CheckErased();
+}
+
+// Republished copies and dead letters have further headers, so they are not found.
+void ModelledStream::CheckErased() {
+  if (erased_.empty()) return;
+  std::vector<std::pair<std::string, const Publish*>> wanted;
+  for (const auto& [id, publish] : published_) {
+    if (erased_.contains(publish.sequence))
+      wanted.emplace_back("NATS/1.0\r\n" + publish.headers + "\r\n", &publish);
+  }
+  erased_.clear();
+  for (Node* const node : world_.deployment.all) {
+    if (node->is_gone) continue;
+    for (const auto& file : FindFiles(node->host, "/store", [](auto) { return true; })) {
+      std::string text(file.inode->size, '\0');
+      DiskFile(node->host.disk, *file.inode).ReadAt(0, text);
+      for (const auto& [headers, publish] : wanted) {
+        for (size_t at = 0; (at = text.find(headers, at)) != text.npos;) {
+          at += headers.size();
+          // An entry has the size of the body in between.
+          const std::string_view behind =
+              std::string_view(text).substr(at, publish->body.size() + 4);
+          if (behind.contains(publish->body))
+            Fail("an erased message is in a file",
+                 absl::StrCat(publish->sequence, " in ", file.name, " of ", node->host.name));
+        }
+      }
+    }
+  }
 }
 
 void ModelledStream::CheckContent(uint64_t sequence, const std::string& subject,

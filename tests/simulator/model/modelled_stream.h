@@ -27,7 +27,10 @@ class ModelledStream {
   void CheckContent(uint64_t sequence, const std::string& subject, const Message& message);
   /// REQUIRES: the world is calm.
   void CheckAll(const std::string& reader);
-  /// The same after the damage of its only copy, which may also bring removed messages back.
+  /// No file of a server has a message whose erasure was confirmed since the last call.
+  /// REQUIRES: the replicas that were down meanwhile have caught up.
+  void CheckErased();
+  /// As CheckAll(), after the damage of its only copy, which may also bring removed messages back.
   void CheckLossIsReported();
 
  private:
@@ -73,6 +76,7 @@ class ModelledStream {
   const StreamModel::Limits limits_ = PickLimits();
   StreamModel model_{limits_};
   std::map<std::string, Publish> published_;  // by id
+  std::set<uint64_t> erased_;                 // see CheckErased()
 };
 
 }  // namespace martlet::simulator

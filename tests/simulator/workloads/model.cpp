@@ -34,6 +34,7 @@ class ModelWorkload {
     written_at_ = Now();
     workers.JoinAll();
     stream_.CheckAll("replay");
+    stream_.CheckErased();
     CheckConsumers();
     if (chance_.OneIn(3)) CheckBackup();
   }

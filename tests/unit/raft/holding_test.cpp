@@ -216,8 +216,9 @@ TEST(RaftHolding, ASyncIsPutOffOnlyWhileNothingWaitsForIt) {
 TEST(RaftHolding, AnErasureTakesTheFilesOfHeldEntries) {
   HoldingWorld world;
   ASSERT_FALSE(world[2].disk.IsMissing("raft/held.a"));
-  world[2].node->DrainLogSoon();
-  world.Run(11'000);
+  world[2].group().DrainLog();
+  world.Run(500);
+  EXPECT_FALSE(world[2].group().drains_log());
   EXPECT_TRUE(world[2].disk.IsMissing("raft/held.a") && world[2].disk.IsMissing("raft/held.b"));
 }
 

@@ -289,8 +289,10 @@ TEST(RaftLog, OverwritesAFreedSegmentButNotAcrossADrain) {
   World drained(1, 1, kSmallLog);
   ASSERT_TRUE(fill_until_reuse(drained));
   CommitSome(drained, 4);
-  drained[1].node->DrainLogSoon();
-  drained.Run(12'000);
+  drained[1].group().DrainLog();
+  EXPECT_TRUE(drained[1].group().drains_log());
+  drained.Run(500);
+  EXPECT_FALSE(drained[1].group().drains_log());
   const auto names = drained[1].disk.ReadDirectory("raft").value();
   for (const std::string& name : names)
     EXPECT_EQ(Contents(drained[1], "raft/" + name).find("erased"), std::string::npos) << name;

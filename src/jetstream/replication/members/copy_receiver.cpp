@@ -141,8 +141,9 @@ bool CopyReceiver::MakeRoom(const note::Copy& copy) {
   if (!store.has_expected_totals() && copying_->bytes != 0) return true;
   if (!SaveCopiedIndex(copy.index)) return false;
   if (store.files() != nullptr && !replica_.files.Save()) return false;
-  store.KeepOnly(copy.ranges.empty() ? std::vector{copy.first_sequence, state.last_sequence}
-                                     : copy.ranges);
+  store.KeepOnly(
+      copy.ranges.empty() ? std::vector{copy.first_sequence, state.last_sequence} : copy.ranges,
+      copy.erased_index);
   return replica_.files.NoteDisk(store.Save(false));
 }
 
@@ -187,7 +188,7 @@ bool CopyReceiver::Take(note::Copy copy) {
   head.revision = replica_.store().head().revision;
   head.meta_group = replica_.store().head().meta_group;
   head.damaged = false;
-  if (!target.Complete(*std::move(copy.rest), std::move(copy.ranges)))
+  if (!target.Complete(*std::move(copy.rest), std::move(copy.ranges), copy.erased_index))
     return replica_.files.NoteDisk(false);
   if (copying_->draft) {
     if ((copy.index == position.index && !target.has_expected_totals()) ||

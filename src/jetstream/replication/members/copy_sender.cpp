@@ -120,6 +120,8 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   const bool is_sound =
       replica_.leads() || (copy.index == applied && replica_.store().has_expected_totals());
   if (is_sound) copy.first_sequence = log.state().first_sequence;
+  // After a start, the blocks can be ahead of the entries that are applied.
+  copy.erased_index = is_sound ? replica_.store().head().erased_index : UINT64_MAX;
   if (is_complete) {
     copy.rest = replica_.store().Record();
     copy.rest->replica->member.set_position(replica_.group().applied());

@@ -253,6 +253,7 @@ class ReplicaSync {
   Synced Adopt() {
     Stream& stream = *strand_.stream;
     stream.jobs().Finish();
+    stream.waiting_answers().End();
     const StreamFiles* const old_files = stream.storage().files();
     if (old_files != nullptr && (!strand_.committer().Close() || !strand_.engine.keeper->Close())) {
       return Failed("begin");

@@ -83,6 +83,7 @@ void Leadership::TryToBegin() {
   replica_.incoming.BeforeLeading(record);
   strand_.records_pulls = replica_.has_other_voters();
   replica_.dropped.OnLeading();
+  replica_.erasure.OnLeading();
   const std::string error = strand_.engine.find_account(replica_.key().account)
                                 ->Lead(strand_, std::move(record), replica_.store().log());
   replica_.reads.Stop();  // only now, so that a direct get always finds a subscriber

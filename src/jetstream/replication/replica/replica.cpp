@@ -18,6 +18,7 @@ Replica::Replica(Cluster& cluster, Strand& strand, std::unique_ptr<ReplicaStore>
                  std::optional<std::string_view> exported)
     : files(*this, cluster, strand),
       damage(*this, cluster, strand),
+      erasure(*this, cluster, strand),
       ids(*this, cluster, strand),
       fetches(*this, cluster, strand),
       pulls(*this, cluster, strand),
@@ -78,6 +79,7 @@ void Replica::OpenGroup(std::optional<std::string_view> exported) {
                                   .loss_mark = LossMark()});
   is_malformed_ = false;
   damage.OnGroupOpened();
+  erasure.OnGroupOpened();
   watch.OnGroupOpened();
   dropped.OnData(group_->applied().term);
   sender.OnGroupOpened();
@@ -136,7 +138,7 @@ void Replica::OnGroupChanged() {
   if (is_idle_leader || (leads() && (!holds || group_->has_next())) ||
       (has_room && leadership.pipeline().due() != kNotDue) || !group_->failure().empty() ||
       (group_->needs_copy() && !receiver.is_copying() && !receiver.awaits_slot().linked()) ||
-      (group_->wants_checkpoint() && files.failure().empty())) {
+      (group_->wants_checkpoint() && files.failure().empty()) || erasure.has_news()) {
     return Poke();
   }
   if (leads() || !group_->has_next() || (timer_.armed() && timer_at_ <= now() + kApplyMs)) return;
@@ -265,6 +267,7 @@ void Replica::ApplyCommitted() {
     if (is_own) leadership.pipeline().OnApplied(*entry);
     changes_messages |= is_own && store_->has_uncommitted();
     const uint64_t config_version = store_->head().config_version;
+    const uint64_t erased_index = store_->head().erased_index;
     if (!store_->Apply(std::move(entry), is_own, group_->TakePayloadFile())) {
       is_malformed_ = true;
       Report(base::LogLevel::kError, "has an entry that this release cannot read");
@@ -272,7 +275,7 @@ void Replica::ApplyCommitted() {
     if (!store_->is_loaded()) files.NoteDisk(false);
     if (store_->head().config_version != config_version) List();
     if (!store_->offload().is_saved()) files.SaveBy(now() + kSaveObjectsMs);
-    if (store_->TakeErased()) cluster_.node().DrainLogSoon();
+    if (store_->head().erased_index != erased_index) erasure.OnApplied();
     if (!leads() && store_->wants_write()) files.NoteDisk(store_->Write());
   }
   // Followers that answer reads should not learn of the commit only with the next tick.
@@ -286,7 +289,9 @@ void Replica::Commit() {
   if (leads()) leadership.Commit();
   if (leads() && (files.needs_clean_log() || store_->is_undo_full())) leadership.Flush();
   if (!leads()) strand_.outbox.Open();
-  if (!strand_.engine.closes) files.Keep();
+  if (strand_.engine.closes) return;
+  files.Keep();
+  erasure.Work();
 }
 
 // Copies, changes of members and hand-overs take a log that has only committed entries.
@@ -414,6 +419,8 @@ bool Replica::Remove(bool stream_is_deleted) {
   }
   if (store_->files() != nullptr && !store_->files()->Remove()) return false;
   is_removed_ = true;
+  // No later erasure asks this server, so its log must not keep the messages.
+  if (!stream_is_deleted) group_->DrainLog();
   if (!leads()) return true;
   // The other members go too, so what is in flight may never be committed.
   stream_is_deleted ? leadership.TellDeletion() : cluster_.performer().Discard(strand_);

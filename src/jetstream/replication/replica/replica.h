@@ -21,6 +21,7 @@
 #include "jetstream/replication/replica/leadership.h"
 #include "jetstream/replication/replica/recent_fetches.h"
 #include "jetstream/replication/replica/replica_damage.h"
+#include "jetstream/replication/replica/replica_erasure.h"
 #include "jetstream/replication/replica/replica_files.h"
 #include "jetstream/replication/replica/replica_store.h"
 #include "jetstream/replication/transfer/incoming_transfer.h"
@@ -147,6 +148,7 @@ class Replica final : public GroupMember {
 
   ReplicaFiles files;
   ReplicaDamage damage;
+  ReplicaErasure erasure;
   IdRecall ids;
   RecentFetches fetches;
   OverheardPulls pulls;

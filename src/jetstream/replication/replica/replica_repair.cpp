@@ -244,7 +244,8 @@ bool ReplicaRepair::Install(std::optional<store::LoadReport> lost) {
       lost ? store::UnitedRanges(lost->lost_ranges) : std::vector<SequenceRange>();
   if (lost) replica_.damage.GiveUp(*draft.log(), *std::move(lost), head);
   const uint64_t last = head.totals.last_sequence;
-  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}) && KeepIds(given_up)) ||
+  if (!replica_.files.NoteDisk(draft.Complete(std::move(rest), {1, last}, /*erased_index=*/0) &&
+                               KeepIds(given_up)) ||
       !replica_.damage.InstallDraft(pass_->draft))
     return false;
   if (!is_whole && pass_->unlisted) {

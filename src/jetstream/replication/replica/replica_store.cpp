@@ -57,6 +57,7 @@ void ReplicaStore::SetRest(StreamRecord record) {
   head_ = std::move(record.replica).value_or(ReplicaRecord());
   if (head_.damaged) lost_at_load_ = store::RangesOf(head_.damaged_ranges);
   head_.damaged_ranges.clear();
+  erased_up_to_ = UINT64_MAX;  // a record does not say which ones
   consumers_.clear();
   changed_consumers_.reset();
   for (ConsumerRecord& consumer : std::exchange(head_.consumers, {})) {
@@ -165,6 +166,7 @@ bool ReplicaStore::Apply(std::shared_ptr<const raft::Entry> entry, bool is_own,
   head_.reserved = 0;
   head_.must_skip = false;
   const bool is_valid = ApplyPart(entry->data, is_own ? Part::kAllButLog : Part::kAll);
+  if (std::exchange(has_erased_, false)) head_.erased_index = entry->index;
   if (context_.engine.cluster != nullptr)
     context_.engine.cluster->router().OnEntry(head_.member.group, requests_);
   if (payload) log_->OfferFile(first_sequence_, std::move(payload->path), payload->tag);
@@ -223,13 +225,16 @@ void ReplicaStore::OnOperation(const Operation& operation) {
   if (append != nullptr && first_sequence_ == 0) first_sequence_ = append->message.sequence;
   if (append != nullptr && !append->message.headers.empty()) RememberId(append->message);
   if (!stubs_.empty()) AppendStubs();
-  if (const auto* const erase = std::get_if<op::Erase>(&operation); erase && part_ != Part::kLog)
+  if (const auto* const erase = std::get_if<op::Erase>(&operation);
+      erase != nullptr && part_ != Part::kLog && files_ != nullptr) {
     offload_.OnErased(erase->sequence);
+    has_erased_ = true;
+    erased_up_to_ = std::max(erased_up_to_, erase->sequence);
+  }
   if (const auto* const remove = std::get_if<op::Remove>(&operation)) {
     if (const auto copy = undo_.extract(remove->sequence))
       undo_bytes_ -= CountedBytes(copy.mapped().size());
   }
-  has_erased_ |= files_ != nullptr && std::holds_alternative<op::Erase>(operation);
   if (std::holds_alternative<op::SourcePosition>(operation) ? part_ == Part::kLog
                                                             : part_ == Part::kAllButLog) {
     return;
@@ -447,14 +452,15 @@ bool ReplicaStore::AddCopied(std::string_view messages) {
   return is_valid;
 }
 
-bool ReplicaStore::Complete(StreamRecord rest, std::vector<uint64_t> ranges) {
+bool ReplicaStore::Complete(StreamRecord rest, std::vector<uint64_t> ranges,
+                            uint64_t erased_index) {
   // An earlier piece may be from a leader that had applied more. No entry could bring those
   // messages back, since a log takes them only at its end.
   const uint64_t last =
       std::max(rest.replica.value().totals.last_sequence, ranges.empty() ? 0 : ranges.back());
   if (last < log_->state().last_sequence)
     ranges.insert(ranges.end(), {last + 1, log_->state().last_sequence});
-  if (!RemoveOutside(ranges, /*writes=*/false)) return false;
+  if (!RemoveOutside(ranges, erased_index, /*writes=*/false)) return false;
   rest.config.storage = config_.storage;
   if (rest.offload && rest.offload->store == 0)
     rest.offload->store = context_.engine.offload->StoreIdentity();
@@ -465,13 +471,16 @@ bool ReplicaStore::Complete(StreamRecord rest, std::vector<uint64_t> ranges) {
   return true;
 }
 
-void ReplicaStore::KeepOnly(const std::vector<uint64_t>& ranges) {
-  (void)RemoveOutside(ranges, /*writes=*/true);  // or Complete() does the rest
+void ReplicaStore::KeepOnly(const std::vector<uint64_t>& ranges, uint64_t erased_index) {
+  (void)RemoveOutside(ranges, erased_index, /*writes=*/true);  // or Complete() does the rest
   head_.totals = LogTotals::Of(log_->state());
 }
 
-bool ReplicaStore::RemoveOutside(const std::vector<uint64_t>& ranges, bool writes) {
+bool ReplicaStore::RemoveOutside(const std::vector<uint64_t>& ranges, uint64_t erased_index,
+                                 bool writes) {
   constexpr uint64_t kMarksMax = 65536;  // in memory
+  // It has missed an erasure, and nobody can tell any more which message that was.
+  const bool erases = erased_index != head_.erased_index;
   const store::SubjectFilter all;
   Slice slice(context_);
   uint64_t removed = 0;
@@ -479,6 +488,7 @@ bool ReplicaStore::RemoveOutside(const std::vector<uint64_t>& ranges, bool write
     const uint64_t end = i + 1 < ranges.size() ? ranges[i] : UINT64_MAX;
     for (uint64_t at = i == 0 ? 0 : ranges[i - 1];
          (at = log_->Next(all, at + 1)) != 0 && at < end;) {
+      if (erases) log_->PlanErasure(at);
       if (!log_->Remove(at) || (writes && ++removed % kMarksMax == 0 && !Write())) return false;
       ++context_.steps;
       slice.YieldIfUsed();

@@ -87,8 +87,8 @@ class ReplicaStore final : private EntryReader {
   bool needs_clean_log() const;
   /// Whether its copies of removed messages take so much that the leader must wait for a commit.
   bool is_undo_full() const { return undo_bytes_ > (size_t{6} << 20); }
-  /// Whether an entry has erased a message from the files since the last call.
-  bool TakeErased() { return std::exchange(has_erased_, false); }
+  /// No message behind this sequence was erased since the last call.
+  uint64_t TakeErasedUpTo() { return std::exchange(erased_up_to_, 0); }
 
   bool Load();
   /// `is_own`: the log has its operations already. False: it is malformed, and applied in part.
@@ -122,11 +122,11 @@ class ReplicaStore final : private EntryReader {
   bool RollBack();
 
   /// For a copy of the leader's state: messages, and at last all else. The first returns false if
-  /// they are malformed.
+  /// they are malformed. For `erased_index` see note::Copy.
   bool AddCopied(std::string_view messages);
-  bool Complete(StreamRecord rest, std::vector<uint64_t> ranges);
+  bool Complete(StreamRecord rest, std::vector<uint64_t> ranges, uint64_t erased_index);
   /// During a copy: removes what later entries have removed.
-  void KeepOnly(const std::vector<uint64_t>& ranges);
+  void KeepOnly(const std::vector<uint64_t>& ranges, uint64_t erased_index);
   /// The ranges of the messages that exist. One range covers all before `from`, and one all behind
   /// the first `count_max`.
   std::vector<uint64_t> Ranges(uint64_t from = 0, size_t count_max = SIZE_MAX) const;
@@ -169,7 +169,7 @@ class ReplicaStore final : private EntryReader {
   void ConfigureLog();
   void Reach(const LogTotals& totals);
   bool ApplyUnwritten();
-  bool RemoveOutside(const std::vector<uint64_t>& ranges, bool writes);
+  bool RemoveOutside(const std::vector<uint64_t>& ranges, uint64_t erased_index, bool writes);
   void RebuildInMemory();
   void KeepForUndo(uint64_t sequence);
   /// So much is worth a write.
@@ -200,7 +200,8 @@ class ReplicaStore final : private EntryReader {
   uint64_t loaded_last_ = 0;  // the sequence at which the files ended, until a copy goes on there
   bool has_lost_synced_ = false;
   bool is_loaded_ = true;
-  bool has_erased_ = false;
+  bool has_erased_ = false;  // the entry that is being applied
+  uint64_t erased_up_to_ = 0;
   bool has_queues_ = false;                   // a consumer has had a QueueRecord
   Part part_ = Part::kAll;                    // of the entry that is being read
   std::optional<std::string_view> requests_;  // of the entry that is being applied

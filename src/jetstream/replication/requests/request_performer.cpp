@@ -126,6 +126,8 @@ void RequestPerformer::PerformOnStream(Account& account, Context& turn, const In
     cluster_.router().changes().OnUpdated({account.name(), target.name, target.consumer},
                                           message.body, now());
   table_.Move(id, State::kAnswering, now());
+  WaitingAnswers& waiting = turn.stream->waiting_answers();
+  const size_t waited = waiting.size();
   const bool has_job = PerformRequest(account, turn, message);
   // The consumer is gone with this entry. Only its messages take longer.
   if (has_job && target.type == "consumer_delete" && turn.member != nullptr)
@@ -136,6 +138,7 @@ void RequestPerformer::PerformOnStream(Account& account, Context& turn, const In
       if (has_reply) cluster_.receipts().SendBehindAnswer({turn.account_name, turn.name}, key);
     });
   };
+  if (waiting.size() > waited) return waiting.AfterLast(finish);
   has_job ? turn.stream->jobs().Then(finish) : finish();
 }
 
@@ -209,6 +212,7 @@ void RequestPerformer::Close(Context& turn, GroupId group) {
   const StreamKey key = {turn.account_name, turn.name};
   Account& account = *cluster_.engine().find_account(key.account);
   turn.stream->jobs().Cancel();
+  turn.stream->waiting_answers().End();
   turn.outbox.Discard();
   for (const Id id : table_.MoveAll(State::kTaken, now(),
                                     [&](const Row& row) { return IsAnsweredBy(row, turn); })) {

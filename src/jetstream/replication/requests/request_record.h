@@ -17,7 +17,7 @@ struct RequestRecord {
   enum class Outcome : uint8_t {
     kNone = 0,
     kUnknown = 1,  // a leader has taken it, or an equal one
-    kBegun = 2,    // a purge that takes several entries
+    kBegun = 2,    // a purge that takes several entries, or an erasure
     kDone = 3,
   };
   using IsObject = void;

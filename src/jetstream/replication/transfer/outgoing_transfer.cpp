@@ -201,6 +201,8 @@ void OutgoingTransfer::Work() {
   if (state.had_stalled_route && replica_.watch.HasPassedFence()) return BeginAgain();
   // The successor has all further requests. If they went on making consumers, this would never end.
   state.defers_requests = true;
+  // The successor drops the requests that this leader has taken, so only this one can answer them.
+  if (!strand_.stream->waiting_answers().empty()) return;
   ListSubjects() ? SendSubjects() : Freeze();
 }
 

@@ -102,7 +102,7 @@ TEST_F(Scenario, TheEndOfACopyKeepsWhatALeaderThatHadAppliedMoreHasSent) {
   Follower().Find("S")->strand().Post([&](Strand&) {
     EntryWriter piece;
     piece.Add(op::Append{{3, store.log()->state().last_time_ns, "s.a", "", "new"}});
-    EXPECT_TRUE(store.AddCopied(piece.Take()) && store.Complete(store.Record(), {2, 2}));
+    EXPECT_TRUE(store.AddCopied(piece.Take()) && store.Complete(store.Record(), {2, 2}, 0));
   });
   world_.Pass(1);
   EXPECT_EQ(store.Ranges(), (std::vector<uint64_t>{2, 3}));
