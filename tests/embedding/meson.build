@@ -23,7 +23,7 @@ if get_option('b_sanitize') == 'none'
     args: pytest + [files('test_binary_interface.py')], depends: martlet_lib, suite: 'integration')
 endif
 
-foreach release : ['f2f6d95', 'e3d9b6d', '6ab6e6f', 'aa6dd9c8', '02657c40']
+foreach release : ['f2f6d95', 'e3d9b6d', '6ab6e6f', 'aa6dd9c8', '02657c40', 'a6e2d9c3']
   test('embedding-' + release, executable('program-' + release, 'program_' + release + '.cpp',
     include_directories: public_inc, link_with: martlet_lib, override_options: test_options),
     suite: 'integration')
