@@ -1,5 +1,5 @@
 foreach name, cases : {'': 'not cluster'} + (has_replication ? {'-clusters': 'cluster'} : {})
-  parts = name == '' ? ['1', '2', '3'] : ['1', '2', '3', '4', '5', '6']
+  parts = name == '' ? ['1', '2', '3', '4'] : ['1', '2', '3', '4', '5', '6', '7', '8']
   foreach part : parts
     test('saved-stores' + name + '-' + part, python3,
       args: pytest + ['-k', cases, '--part', '@0@/@1@'.format(part, parts.length()), files('test_saved_stores.py')],

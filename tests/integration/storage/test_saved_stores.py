@@ -9,7 +9,6 @@ import subprocess
 import pytest
 
 import checkout
-import save_store
 from harness import expect_delivery, wait_for
 from save_store import BACKLOG, MEMBERS, SAVED, USERS, cluster_in, config_for, end, lead_all_on, next_deliveries
 from store_client import StoreClient, stable
@@ -69,6 +68,29 @@ FORMATS = {
     "02657c40-offloaded-killed": 9,
     "02657c40-rotated-stopped": 4,
     "02657c40-rotated-killed": 4,
+    "a6e2d9c3-plain-stopped": 1,
+    "a6e2d9c3-plain-killed": 1,
+    "a6e2d9c3-changes-killed": 2,
+    "a6e2d9c3-journals-killed": 3,
+    "a6e2d9c3-compressed-stopped": 4,
+    "a6e2d9c3-compressed-killed": 4,
+    "a6e2d9c3-chacha-stopped": 4,
+    "a6e2d9c3-chacha-killed": 4,
+    "a6e2d9c3-aes-stopped": 4,
+    "a6e2d9c3-aes-killed": 4,
+    "a6e2d9c3-cluster-stopped": 5,
+    "a6e2d9c3-cluster-killed": 5,
+    "a6e2d9c3-cluster-encrypted-killed": 5,
+    "a6e2d9c3-cluster-shards-killed": 6,
+    "a6e2d9c3-queues-stopped": 7,
+    "a6e2d9c3-queues-killed": 7,
+    "a6e2d9c3-cluster-queues-killed": 7,
+    "a6e2d9c3-cluster-parallel-killed": 8,
+    "a6e2d9c3-cluster-unsynced-killed": "11+5",
+    "a6e2d9c3-offloaded-stopped": 9,
+    "a6e2d9c3-offloaded-killed": 9,
+    "a6e2d9c3-rotated-stopped": 10,
+    "a6e2d9c3-rotated-killed": 10,
 }
 # These killed stores are also opened as a power cut would have left them.
 POWER_CUTS = re.compile(r"(e3d9b6d|journals|chacha|queues|cluster.*)-killed")
@@ -88,7 +110,7 @@ def unpack(name, root, power_cut=False):
     subprocess.run(["tar", "-xmf", SAVED / f"{name}.tar.xz", "-C", root], check=True)
     for store in MEMBERS if "cluster" in name else ["."]:
         path = root / store / "martlet/format"
-        assert (int(path.read_text()) if path.exists() else 1) == FORMATS[name]
+        assert (path.read_text().strip() if path.exists() else "1") == str(FORMATS[name])
     expected = {"jetstream": "", "pending": []} | stable(json.loads((root / "expected.json").read_text()))
     if power_cut:  # only the journal or the Raft log has the last changes
         for path in root.glob("**/streams/*/*.log"):
@@ -235,16 +257,3 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
         check_contents(cluster.members[0].port, "a", contents)
         if "queues" in name:
             check_queue(cluster.members[0].port)
-
-
-@pytest.mark.parametrize(("kind", "ending", "number"), [("rotated", "killed", 10)])
-def test_formats_that_no_release_has_saved_yet(server, server_command, tmp_path, monkeypatch, kind, ending, number):
-    name, root = f"next-{kind}-{ending}", tmp_path / "opened"
-    save_store.save(server_command[0], save_store.KINDS[kind], ending, tmp_path / f"{name}.tar.xz")
-    monkeypatch.setitem(FORMATS, name, number)
-    monkeypatch.setitem(globals(), "SAVED", tmp_path)
-    root.mkdir()
-    if "cluster" in kind:
-        test_saved_cluster(server_command, root, name, power_cut=False)
-    else:
-        test_saved_store(server, root, name, power_cut=False)
