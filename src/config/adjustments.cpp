@@ -36,16 +36,16 @@ void WarnOfCallout(const Options& options, std::vector<std::string>& lines) {
   }
 }
 
-void WarnOfCookies(const WebsocketOptions& web, std::vector<std::string>& lines) {
+}  // namespace
+
+std::string CookieWarning(const WebsocketOptions& web) {
   const bool has_cookies = !web.user_cookie.empty() || !web.password_cookie.empty() ||
                            !web.token_cookie.empty() || !web.jwt_cookie.empty();
-  if (!has_cookies || web.same_origin || !web.allowed_origins.empty()) return;
-  lines.emplace_back(
-      "websocket login cookies count only for pages with the host and port of the WebSocket URL; "
-      "list other pages in websocket.allowed_origins, such as [\"https://app.example.com\"]");
+  if (!has_cookies || web.same_origin || !web.allowed_origins.empty()) return {};
+  return "websocket login cookies count only for pages with the host and port of the WebSocket "
+         "URL; "
+         "list other pages in websocket.allowed_origins, such as [\"https://app.example.com\"]";
 }
-
-}  // namespace
 
 std::vector<std::string> Adjustments(const Options& options) {
   std::vector<std::string> lines;
@@ -116,7 +116,8 @@ std::vector<std::string> Adjustments(const Options& options) {
       options.ocsp_cache.preserve_revoked && !(options.ocsp_cache.enabled && UsesOcspPeer(options)),
       "ocsp_cache.preserve_revoked", "without ocsp_peer and a cache");
   WarnOfCallout(options, lines);
-  WarnOfCookies(options.websocket, lines);
+  if (std::string line = CookieWarning(options.websocket); !line.empty())
+    lines.push_back(std::move(line));
   if ((cluster.tls.maps_to_user && cluster.user.empty()) ||
       (options.gateway.tls.maps_to_user && options.gateway.user.empty())) {
     lines.emplace_back("verify_and_map admits no server without authorization.user in its block");

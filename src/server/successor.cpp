@@ -10,6 +10,7 @@
 
 #include "base/alarm.h"
 #include "base/ascii.h"
+#include "config/adjustments.h"
 #include "config/system_environment.h"
 #include "control/reload/reloader.h"
 #include "handover/features.h"
@@ -69,6 +70,12 @@ absl::Status CheckTakeOver(Start start, handover::Reader& record) {
     if (record.Flag()) continue;
     absl::Status peers = CheckConnectedServers(port, reloaded ? *reloaded : running);
     if (!peers.ok()) return peers;
+  }
+  // Pages that log in with cookies today may be of another origin, and would be locked out.
+  const std::string cookies = config::CookieWarning((reloaded ? *reloaded : running).websocket);
+  if (!record.Flag() && !cookies.empty()) {
+    return absl::FailedPreconditionError("after this upgrade, " + cookies +
+                                         ". That key needs a restart, so upgrade by a restart");
   }
   const transport::KeptPemFiles kept(start.files);
   if (const absl::Status read = session::ReadCertificates(running, listeners, /*fetches=*/false);

@@ -99,6 +99,7 @@ void Upgrader::BeginCheck() {
   ExportStart(fields);
   for (const auto port : {config::ServerPort::kRoutes, config::ServerPort::kGateways})
     fields.Flag(config::IsGuarded(port, control_.options()));
+  fields.Flag(true);  // it ignores the cookies of other origins
   absl::StatusOr<std::unique_ptr<handover::NextBinary>> next =
       handover::NextBinary::Check(program_, fields);
   if (!next.ok()) return Finish(next.status());

@@ -38,3 +38,18 @@ def test_an_empty_secret_stops_the_upgrade_before_it_begins(server, builds, text
         one.reload(text.replace(f'{key}: ""', ""))
         upgrade(one)
         client.ping()
+
+
+def test_cookies_without_origins_stop_the_upgrade_before_it_begins(server, builds):
+    if builds.both_have("origins of cookies"):
+        pytest.skip(f"{builds.other} checks the origins too")
+    text = ("authorization {user: app, password: pw}\n"
+            f'websocket {{listen: "127.0.0.1:{free_port()}", no_tls: true, user_cookie: name, pass_cookie: word}}')
+    one = server(command=[builds.other], own_binary=True, config=text)
+    one.install(builds.current)
+    assert "websocket.allowed_origins" in refusal(one)
+    assert not one.runs_installed_binary()
+    one.end()
+    one.start()
+    assert "websocket.allowed_origins" in one.log()
+    upgrade(one)

@@ -19,6 +19,7 @@ FEATURE_TEXTS = {
     "work queues": b"martlet.order_by",
     "offloading": b"martlet.offload_recall",
     "manifests": b"claim-manifest",
+    "origins of cookies": b"websocket login cookies ignored",
     "guarded ports": b"allow_unlisted",
 }
 
