@@ -167,14 +167,14 @@ void Introductions::Tell() {
 
 // Fewer guests -----------------------------------------------------------------------------------
 
-void Introductions::Reload(const Settings& before) {
+bool Introductions::Reload(const Settings& before) {
   const Settings& settings = core_.settings();
   has_changed_ = true;
-  if (!settings.is_guarded) return;
+  if (!settings.is_guarded) return false;
   const auto is_still_listed = [&](const base::Url& route) {
     return std::ranges::count(settings.routes, route.hostname(), &base::Url::hostname) != 0;
   };
-  if (before.is_guarded && std::ranges::all_of(before.routes, is_still_listed)) return;
+  if (before.is_guarded && std::ranges::all_of(before.routes, is_still_listed)) return false;
   // Gossip about a listed server would otherwise outlive its place in the list.
   for (auto& [id, told] : heard_) {
     if (told.is_list) continue;
@@ -184,6 +184,7 @@ void Introductions::Reload(const Settings& before) {
     }
   }
   has_narrowed_ = has_doubts_ = true;
+  return true;
 }
 
 std::vector<std::string> Introductions::TakeDoubtful() {
@@ -197,6 +198,7 @@ std::vector<std::string> Introductions::TakeDoubtful() {
 }
 
 void Introductions::Expel(const std::string& address, const std::string& why) {
+  has_doubts_ = true;  // it may have announced others while it was being judged
   for (auto& [id, link] : core_.links().all()) {
     if (link.closing() || link.remote.ip != address || IsOwnChoice(link)) continue;
     link.no_redial = !link.configured;

@@ -38,7 +38,8 @@ class Introductions {
   /// The links, or the addresses of the configured routes, have changed.
   void OnChange() { has_changed_ = true; }
   void OnClosed(const Link& link);
-  void Reload(const Settings& before);
+  /// Returns whether the port admits fewer servers than before.
+  bool Reload(const Settings& before);
   /// Tells the peers of changes. Call it at the end of each event.
   void Tell();
 

@@ -75,6 +75,7 @@ void Mesh::Expel(const std::string& address, const std::string& why, uint64_t no
                  Actions& out) {
   state_->core().Begin(now_ms, out);
   state_->introductions().Expel(address, why);
+  state_->ForgetHearsay();
   state_->End();
 }
 

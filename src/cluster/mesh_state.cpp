@@ -321,6 +321,12 @@ uint64_t Mesh::State::NextTimer() {
 
 // A change of the configuration, and the end -----------------------------------------------------
 
+// A server that is no longer admitted may have told of those that this one would dial.
+void Mesh::State::ForgetHearsay() {
+  core_.dialer().ForgetGossip(core_.out());
+  lost_.Clear();
+}
+
 /// Source: docs/internals/spec/cluster-behaviour.md section 11; reference clusterOption,
 /// routesOption.
 void Mesh::State::Reload(Settings new_settings) {
@@ -331,11 +337,7 @@ void Mesh::State::Reload(Settings new_settings) {
   if (settings.compression.mode != before.compression.mode) compression_.Reload();
   CloseRemovedRoutes(before);
   isolation_.Reload(before);
-  introductions_.Reload(before);
-  if (settings.is_guarded && !before.is_guarded) {  // anybody may have told of those servers
-    core_.dialer().ForgetGossip(core_.out());
-    lost_.Clear();
-  }
+  if (introductions_.Reload(before)) ForgetHearsay();
   // A peer that is no longer listed may have stayed with an earlier password.
   const bool routes_differ = !std::ranges::equal(settings.routes, before.routes, SameUrl);
   if (routes_differ || settings.user != before.user || settings.password != before.password ||

@@ -46,6 +46,7 @@ class Mesh::State {
   void Start();
   void OnTimer();
   uint64_t NextTimer();
+  void ForgetHearsay();
   void Reload(Settings settings);
   void EnterLameDuck();
   void Stop();

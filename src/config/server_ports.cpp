@@ -23,11 +23,17 @@ bool ClientsNeedLogins(const Options& options) {
          (options.tls.enabled && options.tls.verify);
 }
 
+// Without any of these, each certificate of a public authority passes.
+bool ChoosesPeers(const TlsOptions& tls) {
+  return tls.enabled && tls.verify &&
+         (!tls.ca_file.empty() || !tls.pinned_certs.empty() || tls.maps_to_user ||
+          tls.checks_known_urls);
+}
+
 // `Block` is ClusterOptions or GatewayOptions.
 template <class Block>
 bool AsksForNothing(const Block& block) {
-  return block.port != 0 && block.user.empty() && !(block.tls.enabled && block.tls.verify) &&
-         !block.allow_unlisted;
+  return block.port != 0 && block.user.empty() && !ChoosesPeers(block.tls) && !block.allow_unlisted;
 }
 
 }  // namespace

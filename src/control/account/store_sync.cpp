@@ -163,14 +163,18 @@ void StoreSync::OnRequest(const shard::ResolverMessage& request) {
     return;
   }
   ++packs_;
-  store_.Run(request.body.size(), [this, request](resolver::Store& store, resolver::News&) {
-    return [this, request, is_same = store.Hash(SecondsNow()) == request.body] {
-      // Tools send no hash.
-      if (!is_same) return Continue({request.reply, {}, !request.body.empty()});
-      --packs_;
-      SendEnd(request.reply);
-    };
-  });
+  const Pack pack = {
+      .reply = request.reply,
+      .is_for_server = !request.body.empty(),  // tools send no hash
+      .tells_of_wait = accounts_.holds_logins() && request.reply.ends_with(kFirstInboxToken)};
+  store_.Run(request.body.size(),
+             [this, pack, hash = request.body](resolver::Store& store, resolver::News&) {
+               return [this, pack, is_same = store.Hash(SecondsNow()) == hash] {
+                 if (!is_same) return Continue(pack);
+                 --packs_;
+                 SendEnd(pack);
+               };
+             });
 }
 
 // A server that was away must also learn that an account has expired meanwhile.
@@ -187,7 +191,7 @@ void StoreSync::Continue(Pack pack) {
                   std::string(lines.status().message()).c_str());
       } else if (lines->empty()) {
         --packs_;
-        SendEnd(next.reply);
+        SendEnd(next);
       } else {
         shard::ResolverBatch batch;
         for (std::string& line : *lines)
@@ -200,9 +204,8 @@ void StoreSync::Continue(Pack pack) {
   });
 }
 
-void StoreSync::SendEnd(const std::string& reply) {
-  const bool tells_of_wait = accounts_.holds_logins() && reply.ends_with(kFirstInboxToken);
-  sender_.Send(reply, tells_of_wait ? kEndOfWaitingServer : "");
+void StoreSync::SendEnd(const Pack& pack) {
+  sender_.Send(pack.reply, pack.tells_of_wait ? kEndOfWaitingServer : "");
 }
 
 void StoreSync::OnPackTimer() {

@@ -59,12 +59,13 @@ class StoreSync {
     std::string reply;
     std::string cursor;
     bool is_for_server = false;
+    bool tells_of_wait = false;  // as of the request, because its first pieces are that old
   };
 
   void Ask();
   void Merge();
   void Continue(Pack pack);
-  void SendEnd(const std::string& reply);
+  void SendEnd(const Pack& pack);
   void OnPackTimer();
   void OnBeginTimer();
   void OnHoldTimer();

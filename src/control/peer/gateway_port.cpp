@@ -117,8 +117,10 @@ void GatewayPort::Reload(const session::ServerSettings& settings) {
   gateways_.Reload(GatewaySettingsOf(settings, port_), timers_.now(), actions_);
   const bool is_guarded = gateways_.settings().is_guarded;
   // The links of this host stay if there are no others.
-  if (is_guarded && !was_guarded && !std::ranges::all_of(links_.Addresses(), base::IsLoopback))
-    gateways_.StartOver(timers_.now(), actions_);
+  const auto addresses = links_.Addresses();
+  const bool has_only_local =
+      !addresses.empty() && std::ranges::all_of(addresses, base::IsLoopback);
+  if (is_guarded && !was_guarded && !has_only_local) gateways_.StartOver(timers_.now(), actions_);
   if (url() != before) LogAddress();
   PerformAll();
   doorman_.SetGuarded(is_guarded);

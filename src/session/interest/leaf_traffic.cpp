@@ -173,6 +173,8 @@ void LeafTraffic::OnOk(std::string_view argument) {
 LeafTraffic::Fault LeafTraffic::Want(std::string_view subject, std::string_view queue,
                                      const leaf::ImportDepths& before,
                                      const leaf::ImportDepths& now) {
+  // Such a name would sort between the namesakes of other accounts, and hide them from each other.
+  if (queue.contains('\0')) return Fault::kNone;
   ShardContext& context = client_.context();
   const bool was_wanted = before.Total() != 0;
   const bool is_wanted = now.Total() != 0;

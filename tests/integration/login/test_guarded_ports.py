@@ -8,6 +8,7 @@ import pytest
 from host_stage import GATEWAY_PORT, LOGINS, NO_LOGINS, ROUTE_PORT, cluster, five_hosts, gateway, refusal
 from jwts import Key, operator_jwt
 from network_lab import address
+from tls_pki import Cert, authority, pair, trusting
 
 OPEN = "allow_unlisted: true"
 LOGIN = "authorization {user: r, password: secret}"
@@ -65,6 +66,14 @@ def test_the_port_is_open_to_this_host_without_client_logins_with_a_login_and_on
         assert hosts.admits(5, number) and hosts.admits(5, number, GATEWAY_PORT)
     hosts.start(5, LOGINS + cluster())
     assert hosts.admits(5, 5)
+
+
+def test_tls_opens_the_port_only_with_its_own_authority(hosts):
+    issuer = authority()
+    own = pair(Cert(issuer))
+    for number, keys in ((1, own), (2, f"{own}, {trusting(issuer)}")):
+        hosts.start(number, LOGINS + cluster(more=f"tls {{{keys}}}"))
+    assert not hosts.admits(5, 1) and hosts.admits(5, 2)
 
 
 def test_names_are_looked_up_again_and_an_old_address_is_refused(hosts):
@@ -199,6 +208,16 @@ def test_a_reload_that_adds_logins_expels_an_unlisted_cluster(hosts):
     hosts.await_inbound(1, 2)
     hosts.await_inbound(3)
     hosts.await_delivery(1, 2)
+
+
+def test_a_reload_that_adds_logins_forgets_an_unlisted_cluster_that_is_away(hosts):
+    east = hosts.start(1, NO_LOGINS + gateway("east"))
+    other = hosts.start(3, NO_LOGINS + gateway("other", east=[1]))
+    hosts.await_delivery(1, 3)
+    other.kill()
+    hosts.await_inbound(1)
+    east.reload(LOGINS + gateway("east"))
+    assert not hosts.admits(3, 1, GATEWAY_PORT)
 
 
 # Others -------------------------------------------------------------------------------------------

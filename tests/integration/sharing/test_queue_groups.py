@@ -141,6 +141,17 @@ def test_a_tenants_leaf_node_cannot_name_the_group_of_another_account(stage, gro
     thief.until(b"\r\n59\r\n")  # its own account's copy
 
 
+def test_a_tenants_leaf_node_cannot_hide_the_groups_of_others_by_a_name(stage, groups):
+    near, far = stage.cluster("c", programs(stage, "MM"), top=SHARING, accepts=True)
+    thief = groups.enter_context(Client(near.leaf_port, greet=False))
+    thief.read_info()
+    thief.send(b'CONNECT {"user":"a","pass":"p","name":"thief","headers":true,"martlet_groups":true}\r\n'
+               b"LS+ events.* workers\0 1\r\nPING\r\n")
+    thief.until(b"PONG\r\n")
+    groups.join(far, "e", "b")
+    groups.expect_once(near)
+
+
 def test_permissions_monitoring_and_traces_have_the_chosen_name(stage, groups):
     picky = '{user: picky, password: p, permissions: {subscribe: {deny: "events.0 workers"}}}'
     top = tenants(picky, E=EXPORTS, A=imports(), B=imports().replace("}}", "}, allow_trace: true}"))
