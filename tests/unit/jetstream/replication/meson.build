@@ -26,7 +26,7 @@ replication_test = executable('replication_test',
    'waiting_pulls_test.cpp',
    'work_queue_test.cpp'],
   include_directories: include_directories('../../store'),
-  dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep],
+  dependencies: [tests_precompiled_dep, jetstream_dep, gtest_dep, gmock_dep],
   override_options: test_options)
 # In three groups, because a third of all cases does not end in time under a sanitizer. The last group takes the rest.
 request_cases = 'Receipts.*:RecordedRequests.*:RequestTable.*'
