@@ -21,3 +21,5 @@ foreach name : ['identities', 'secret_rotation']
       args: pytest + ['--part', part, files('test_' + name + '.py')], suite: 'integration')
   endforeach
 endforeach
+
+test('kept-secrets', python3, args: pytest + files('test_kept_secrets.py'), suite: 'integration')
