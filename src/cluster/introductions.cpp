@@ -73,7 +73,13 @@ void Introductions::OnClosed(const Link& link) {
   if (!link.was_up) return;
   has_changed_ = true;
   ForgetGone();
-  if (heard_.empty() || !(link.configured || IsListed(link))) return;
+  if (!link.configured && !IsListed(link)) {
+    if (unlisted_.size() >= 2 * LostPeers::kMax)
+      std::erase_if(unlisted_, [&](const auto& one) { return !lost_.Has(one.first); });
+    if (core_.settings().is_guarded) unlisted_[link.peer_id] = link.remote.ip;
+    return;
+  }
+  unlisted_.erase(link.peer_id);
   for (auto& [id, told] : heard_) {
     if (!told.is_list) std::erase(told.hosts, link.remote.ip);
   }
@@ -103,6 +109,9 @@ Guests Introductions::guests() const {
     if (told.until_ms <= core_.now_ms()) continue;
     std::vector<std::string>& hosts = guests.announced[told.address];
     hosts.insert(hosts.end(), told.hosts.begin(), told.hosts.end());
+  }
+  for (const auto& [id, address] : unlisted_) {
+    if (lost_.Has(id)) guests.announced[""].push_back(address);
   }
   std::set<std::string> connected;
   for (const auto& [id, link] : core_.links().all()) {

@@ -35,6 +35,7 @@ class LostPeers {
   /// Returns whether it was remembered.
   bool Remove(const std::string& id);
   void Clear();
+  bool Has(const std::string& id) const { return peers_.contains(id); }
   /// `link` has come up. If its server was remembered, the network may have recovered, so all
   /// others are tried at once. Returns whether it was.
   bool OnUp(const Link& link);

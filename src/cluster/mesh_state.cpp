@@ -52,7 +52,7 @@ Mesh::State::State(Settings settings, uint64_t seed)
       registration_(core_, closer_, duplicates_, accounts_),
       handshake_(core_, closer_, name_, compression_, lost_, missing_),
       isolation_(core_, closer_, lost_),
-      introductions_(core_, closer_),
+      introductions_(core_, closer_, lost_),
       readiness_(core_, repair_),
       stream_host_(core_) {}
 
@@ -152,7 +152,10 @@ void Mesh::State::OnFirstInfo(Link& link, const proto::RouteInfo& info) {
 void Mesh::State::OnLaterInfo(Link& link, const proto::RouteInfo& info) {
   if (!info.route_acc_add_reqid.empty()) return accounts_.OnInfo(link, info);
   if (info.martlet_members != 0) return audit_.OnSum(link, info);
-  if (info.martlet_introduces) return introductions_.OnList(link, info);
+  if (info.martlet_introduces) {
+    if (info.martlet_narrowed && core_.settings().is_guarded) ForgetHearsay();
+    return introductions_.OnList(link, info);
+  }
   if (!info.martlet_compression.empty()) return compression_.OnChange(link, info);
   if (!info.martlet_streams.empty() || !info.martlet_notice.empty()) {
     return stream_host_.OnInfo(link, info);

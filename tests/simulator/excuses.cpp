@@ -28,6 +28,8 @@ constexpr auto kLogExcuses = std::to_array<LogExcuse>({
     {"Subscription Violation"},
     {"only its former leader had", Cause::kOutage},
     {"i/o timeout", Cause::kOutage},
+    // A member that has restarted admits the others once its seed has announced them.
+    {"which is neither listed nor announced", Cause::kOutage},
     {"connect: connection reset by peer", Cause::kOutage},
     {"'Stale Connection'", Cause::kOutage},
     {"Error 'Authentication Timeout'", Cause::kOutage},

@@ -82,6 +82,19 @@ TEST(Introductions, GossipAboutAListedServerEndsWithItsRoute) {
   EXPECT_EQ(script.mesh().guests().announced, (HostsByTeller{{"10.0.0.2", {}}}));
 }
 
+TEST(Introductions, AnUnlistedMemberThatIsLostMayReturnUntilAPeerAdmitsFewer) {
+  Script script(GuardedWith({"10.0.0.2", "10.0.0.4"}));
+  JoinFrom(script, 5, "B", "10.0.0.2");
+  JoinFrom(script, 6, "C", "10.0.0.3", R"("ip":"nats-route://10.0.0.3:1/")");
+  JoinFrom(script, 7, "D", "10.0.0.4", R"("ip":"nats-route://10.0.0.4:1/")");
+  for (const LinkId link : {6U, 7U}) script.Closed(link, proto::CloseReason::kReadError);
+  script.Hear(5, ListOf(""));
+  EXPECT_EQ(script.mesh().guests().announced,
+            (HostsByTeller{{"", {"10.0.0.3"}}, {"10.0.0.2", {}}}));
+  script.Hear(5, ListOf("", R"(,"martlet_narrowed":true)"));
+  EXPECT_EQ(script.mesh().guests().announced, (HostsByTeller{{"10.0.0.2", {}}}));
+}
+
 TEST(Introductions, FewerGuestsHereOrOnAPeerPutTheLinksInDoubt) {
   Script script(GuardedWith({"10.0.0.2", "10.0.0.3"}));
   JoinFrom(script, 5, "B", "10.0.0.2");
