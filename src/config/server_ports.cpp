@@ -30,10 +30,11 @@ bool ChoosesPeers(const TlsOptions& tls) {
           tls.checks_known_urls);
 }
 
-// `Block` is ClusterOptions or GatewayOptions.
+// `Block` is ClusterOptions or GatewayOptions. A user name alone is no secret.
 template <class Block>
 bool AsksForNothing(const Block& block) {
-  return block.port != 0 && block.user.empty() && !ChoosesPeers(block.tls) && !block.allow_unlisted;
+  return block.port != 0 && block.password.empty() && !ChoosesPeers(block.tls) &&
+         !block.allow_unlisted;
 }
 
 }  // namespace

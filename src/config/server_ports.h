@@ -12,7 +12,7 @@ namespace martlet::config {
 enum class ServerPort : uint8_t { kRoutes, kGateways };
 
 /// Whether the port admits only this host, and servers that are listed or announced: clients need
-/// logins, and the port has neither a login, nor verified certificates, nor `allow_unlisted`.
+/// logins, and the port has neither a password, nor verified certificates, nor `allow_unlisted`.
 bool IsGuarded(ServerPort port, const Options& options);
 
 /// The names and addresses of the servers that the port's block lists.

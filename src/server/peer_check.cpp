@@ -126,7 +126,10 @@ void StrikeMembersOfListedClusters(const GatewayOptions& options, Addresses& str
 
 }  // namespace
 
-absl::Status CheckConnectedServers(config::ServerPort port, const Options& options) {
+absl::Status CheckConnectedServers(config::ServerPort port, const Options& running, Options next) {
+  if (running.cluster.password.empty()) next.cluster.password.clear();
+  if (running.gateway.password.empty()) next.gateway.password.clear();
+  const Options& options = next;
   if (!config::IsGuarded(port, options)) return absl::OkStatus();
   const bool is_routes = port == config::ServerPort::kRoutes;
   const std::string name = is_routes ? "the cluster port" : "the gateway port";
@@ -145,7 +148,8 @@ absl::Status CheckConnectedServers(config::ServerPort port, const Options& optio
       "clients need logins, but " + name + " has none, and could refuse the unlisted server at " +
       *strangers->begin() + (others == 0 ? "" : " and " + std::to_string(others) + " more") +
       " when it connects again. " + config::CureOf(port) +
-      ". Write allow_unlisted into the file without a reload if the running release lacks it");
+      ". Reload all servers with a new login before you upgrade. Write allow_unlisted into the "
+      "file without a reload if the running release lacks it");
 }
 
 }  // namespace martlet::server

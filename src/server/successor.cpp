@@ -68,7 +68,7 @@ absl::Status CheckTakeOver(Start start, handover::Reader& record) {
     // A guarded port has judged its connections, and strangers that wait at it must not hold up
     // an upgrade.
     if (record.Flag()) continue;
-    absl::Status peers = CheckConnectedServers(port, reloaded ? *reloaded : running);
+    absl::Status peers = CheckConnectedServers(port, running, reloaded.value_or(running));
     if (!peers.ok()) return peers;
   }
   // Pages that log in with cookies today may be of another origin, and would be locked out.

@@ -160,6 +160,8 @@ FAULTS = [
     Fault("held-unsaved", "jetstream/consumer/ordered_delivery", "Held(sequence, next.key);", "@ if (ON) continue;"),
     Fault("ack-timer-ends", "jetstream/consumer/consumer_acks", "first != kNever", "@ && !(ON && late.empty())"),
     Fault("ids-skip-journal", "jetstream/stream/stream_storage", "id_files_->Stage();", "if (!(ON)) { @ }"),
+    Fault("erasure-skips-raft-log", "jetstream/replication/replica/replica_erasure",
+          "store.TakeErasedUpTo() <= drained_sequence_", "ON || @"),
     Fault("fetch-acks-next", "jetstream/sources/followers", "request.next - 1", "ON ? request.next : @"),
 ]
 # What a replacement needs beyond the includes of its file.

@@ -68,6 +68,12 @@ def test_the_port_is_open_to_this_host_without_client_logins_with_a_login_and_on
     assert hosts.admits(5, 5)
 
 
+def test_a_user_name_alone_does_not_open_the_port(hosts):
+    name = "authorization {user: r}"
+    hosts.start(1, LOGINS + cluster(more=name) + gateway("c", name))
+    assert not hosts.admits(5, 1) and not hosts.admits(5, 1, GATEWAY_PORT)
+
+
 def test_tls_opens_the_port_only_with_its_own_authority(hosts):
     issuer = authority()
     own = pair(Cert(issuer))

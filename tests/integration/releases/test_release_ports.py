@@ -47,6 +47,22 @@ def test_a_seed_is_upgraded_only_with_a_file_that_admits_its_members(hosts, ungu
     assert "Router connection closed" not in seed.log()
 
 
+def test_a_new_login_counts_after_a_reload(hosts, unguarded):
+    login = "authorization {user: r, password: secret}"
+    seed = hosts.start(1, LOGINS + cluster(), unguarded)
+    member = hosts.start(2, LOGINS + cluster(1), unguarded)
+    hosts.await_mesh(1, 2)
+    seed.configure(LOGINS + cluster(more=login))
+    result = hosts.upgrade(1)
+    assert result.returncode != 0 and "Reload all servers with a new login" in result.stderr
+    hosts.await_delivery(1, 2)
+    seed.reload(LOGINS + cluster(more=login))
+    member.reload(LOGINS + cluster(f"r:secret@{address(1)}", more=login))
+    hosts.await_mesh(1, 2)
+    assert hosts.upgrade(1).returncode == 0
+    hosts.await_delivery(1, 2)
+
+
 def test_the_earlier_release_logs_the_cure(hosts, unguarded):
     hosts.start(1, LOGINS + cluster() + gateway("c"))
     hosts.start(2, LOGINS + cluster(1), unguarded)

@@ -128,7 +128,7 @@ def check(server_command, tmp_path):
     """Returns what -t has against a file, or an empty text."""
     def run(text, *flags, value=""):
         (tmp_path / "a.conf").write_text(text + "\n")
-        done = subprocess.run([*server_command, "-t", "-c", "a.conf", *flags], cwd=tmp_path, env={"VALUE": value},
+        done = subprocess.run([*server_command, "-t", "-c", tmp_path / "a.conf", *flags], env={"VALUE": value},
                               capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
         assert done.returncode in (0, 1), done.stderr
         return done.stderr if done.returncode else ""

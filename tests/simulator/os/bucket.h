@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "os/chance.h"
@@ -20,12 +21,14 @@ struct Bucket {
   }
 
   /// Before each call: waits, and wakes those who wait for the host's calls. False: the call fails.
-  bool Admits(bool is_read) const {
+  bool Admits(bool is_read) {
     Wake(&Process::Current().host.disk);
     Sleep(OsChance().Between(delay / 2, delay));
-    if (Process::Current().host.name == cut_off) return false;
     const uint64_t odds = is_read ? read_failures : other_failures;
-    return odds == 0 || !OsChance().OneIn(odds);
+    if (Process::Current().host.name != cut_off && (odds == 0 || !OsChance().OneIn(odds)))
+      return true;
+    failed_at = Now();
+    return false;
   }
 
   FileSystem disk;
@@ -35,6 +38,7 @@ struct Bucket {
   // One in so many calls fails; 0: none.
   uint64_t read_failures = 0;
   uint64_t other_failures = 0;
+  std::optional<Time> failed_at;  // of the last such call
 };
 
 }  // namespace martlet::simulator

@@ -101,15 +101,28 @@ class Archive {
             client.Request("$JS.API.STREAM.PURGE.OLD", absl::StrCat(R"({"seq":)", sequence, "}")))
           removed_.insert(sequence - 1);
       } else {
-        stored_.erase(sequence);
-        if (client.Request("$JS.API.STREAM.MSG.DELETE.OLD",
-                           absl::StrCat(R"({"seq":)", sequence, "}")))
-          removed_.insert(sequence);
+        Erase(client, sequence);
       }
     }
   }
 
-  // Clients must not notice anything but failed reads.
+  // docs/encryption.md: "If the erasure takes more than four seconds, the request gets error 10057"
+  void Erase(NatsClient& client, uint64_t sequence) {
+    constexpr uint64_t kNotErased = 10057;
+    constexpr Time kLongestRetryPause = 70 * kSecond;
+    stored_.erase(sequence);
+    const auto answer = client.Request("$JS.API.STREAM.MSG.DELETE.OLD",
+                                       absl::StrCat(R"({"seq":)", sequence, "}"), {kNotErased});
+    if (!answer) return;
+    const bool has_bucket_failed =
+        bucket_.failed_at && Now() - *bucket_.failed_at < kLongestRetryPause;
+    if (answer->Error() != 0 && !(absl::StrContains(answer->body, "not yet erased") &&
+                                  (has_bucket_failed || world_.has_failures())))
+      Fail("an erasure fails", answer->Describe());
+    removed_.insert(sequence);
+  }
+
+  // Clients must not notice anything but failed reads and late erasures.
   void BreakBucket(Chance& chance) {
     for (; world_.is_running(); Sleep(chance.Between(kSecond, 4 * kSecond))) {
       bucket_.other_failures = chance.Pick<uint64_t>({0, 0, 0, 0, 1, 8});
