@@ -79,7 +79,9 @@ def test_tls_opens_the_port_only_with_its_own_authority(hosts):
     own = pair(Cert(issuer))
     for number, keys in ((1, own), (2, f"{own}, {trusting(issuer)}")):
         hosts.start(number, LOGINS + cluster(more=f"tls {{{keys}}}"))
-    assert not hosts.admits(5, 1) and hosts.admits(5, 2)
+    assert not hosts.admits(5, 1)
+    with hosts.dial(5, 2):  # it says nothing before the handshake
+        hosts.await_log(2, "Route connection created")
 
 
 def test_names_are_looked_up_again_and_an_old_address_is_refused(hosts):
