@@ -73,13 +73,7 @@ void Introductions::OnClosed(const Link& link) {
   if (!link.was_up) return;
   has_changed_ = true;
   ForgetGone();
-  if (!link.configured && !IsListed(link)) {
-    if (unlisted_.size() >= 2 * LostPeers::kMax)
-      std::erase_if(unlisted_, [&](const auto& one) { return !lost_.Has(one.first); });
-    if (core_.settings().is_guarded) unlisted_[link.peer_id] = link.remote.ip;
-    return;
-  }
-  unlisted_.erase(link.peer_id);
+  if (!link.configured && !IsListed(link)) return;
   for (auto& [id, told] : heard_) {
     if (!told.is_list) std::erase(told.hosts, link.remote.ip);
   }
@@ -110,9 +104,6 @@ Guests Introductions::guests() const {
     std::vector<std::string>& hosts = guests.announced[told.address];
     hosts.insert(hosts.end(), told.hosts.begin(), told.hosts.end());
   }
-  for (const auto& [id, address] : unlisted_) {
-    if (lost_.Has(id)) guests.announced[""].push_back(address);
-  }
   std::set<std::string> connected;
   for (const auto& [id, link] : core_.links().all()) {
     if (link.up()) connected.insert(link.remote.ip);
@@ -132,13 +123,24 @@ bool Introductions::IsOwnChoice(const Link& link) const {
 }
 
 bool Introductions::IsListed(const Link& link) const {
-  return IsOwnChoice(link) || std::ranges::any_of(core_.settings().routes, [&](const auto& route) {
-           return core_.dialer().HasAddress(route, link.remote.ip);
-         });
+  return IsOwnChoice(link) || IsListed(link.remote.ip);
 }
 
-std::vector<std::string> Introductions::FirstHand() const {
+bool Introductions::IsListed(const std::string& address) const {
+  return std::ranges::any_of(core_.settings().routes, [&](const auto& route) {
+    return core_.dialer().HasAddress(route, address);
+  });
+}
+
+// Never what a connected server has said, or two could keep each other's guests for ever.
+std::vector<std::string> Introductions::Vouched() const {
   std::vector<std::string> hosts;
+  for (const auto& [id, told] : heard_) {
+    if (told.until_ms == UINT64_MAX || !(told.address.empty() || IsListed(told.address))) continue;
+    for (const std::string& host : told.hosts) AddHost(host, hosts);
+  }
+  // A name still counts while its server is cut off, and follows it to a new address.
+  for (const base::Url& route : core_.settings().routes) AddHost(route.hostname(), hosts);
   for (const auto& [id, peer] : core_.peers().all()) {
     const auto is_first_hand = [&](const auto& slot) {
       const Link& link = core_.links().at(slot.second);
@@ -154,11 +156,14 @@ std::vector<std::string> Introductions::FirstHand() const {
 
 void Introductions::Tell() {
   const bool is_guarded = core_.settings().is_guarded;
+  // No timer is needed: a list is passed on only while its server is dialled again and again.
+  has_changed_ |= std::ranges::any_of(
+      heard_, [&](const auto& one) { return one.second.until_ms <= core_.now_ms(); });
   if (!std::exchange(has_changed_, false) || core_.stopped()) return;
   if (!is_guarded && heard_.empty()) return;
   ForgetGone();
   const bool has_narrowed = std::exchange(has_narrowed_, false);
-  const std::vector<std::string> hosts = FirstHand();
+  const std::vector<std::string> hosts = Vouched();
   std::string line;
   proto::WriteIntroductions(hosts, has_narrowed, line);
   for (const auto& [id, peer] : core_.peers().all()) {

@@ -11,7 +11,6 @@
 #include "cluster/exported_values.h"
 #include "cluster/link.h"
 #include "cluster/link_closer.h"
-#include "cluster/lost_peers.h"
 #include "cluster/mesh_core.h"
 #include "cluster/port_gate.h"
 #include "handover/fields.h"
@@ -21,10 +20,9 @@ namespace martlet::cluster {
 
 /// Gossip tells the members of a newcomer, but not the newcomer of the members that will dial it,
 /// and it is never taken back. So a Martlet whose port is guarded and its Martlet peers tell each
-/// other the hosts of the members that they know first hand: those that they list, or all if their
-/// own port is not guarded. Each such list replaces the one before. For a peer that sends none, its
-/// gossip counts. A partition takes members off those lists, so one that this server has lost and
-/// still dials counts too.
+/// other the hosts that they vouch for: those that they list, or all members if their own port is
+/// not guarded. Each such list replaces the one before. For a peer that sends none, its gossip
+/// counts. While a listed server is down, its list is passed on for members that start meanwhile.
 ///
 /// Bound:      kTellersMax lists of kHostsMax hosts. A list is kept for a day after its server has
 ///             gone, so that the others can reconnect while a seed is down.
@@ -33,8 +31,7 @@ class Introductions {
   static constexpr size_t kTellersMax = 256;
   static constexpr size_t kHostsMax = 128;
 
-  Introductions(MeshCore& core, LinkCloser& closer, const LostPeers& lost)
-      : core_(core), closer_(closer), lost_(lost) {}
+  Introductions(MeshCore& core, LinkCloser& closer) : core_(core), closer_(closer) {}
 
   void OnList(const Link& teller, const proto::RouteInfo& info);
   void OnGossip(const Link& teller, const proto::RouteInfo& info);
@@ -73,13 +70,11 @@ class Introductions {
   bool IsLocal(const std::string& address) const;
   bool IsOwnChoice(const Link& link) const;
   bool IsListed(const Link& link) const;
-  std::vector<std::string> FirstHand() const;
+  bool IsListed(const std::string& address) const;
+  std::vector<std::string> Vouched() const;
 
   MeshCore& core_;
   LinkCloser& closer_;
-  const LostPeers& lost_;
-  /// Where members that are not listed were last connected from, by server id.
-  std::map<std::string, std::string> unlisted_;
   std::map<std::string, Told> heard_;  // by server id
   std::map<std::string, Sent> sent_;   // the same
   bool has_changed_ = true;

@@ -52,7 +52,7 @@ Mesh::State::State(Settings settings, uint64_t seed)
       registration_(core_, closer_, duplicates_, accounts_),
       handshake_(core_, closer_, name_, compression_, lost_, missing_),
       isolation_(core_, closer_, lost_),
-      introductions_(core_, closer_, lost_),
+      introductions_(core_, closer_),
       readiness_(core_, repair_),
       stream_host_(core_) {}
 

@@ -149,6 +149,34 @@ def test_members_admit_whom_their_seed_announces(hosts, of_seed):
     assert hosts.admits(4, 2) and not hosts.admits(5, 2)
 
 
+def test_a_member_that_loses_power_may_return_but_its_old_address_may_not(hosts):
+    pings = "ping_interval: 1s, ping_max: 2\n"
+    hosts.name(pod1=[1], pod2=[2], pod3=[3])
+    hosts.start(1, LOGINS + pings + cluster("pod1", "pod2", "pod3"))
+    for number in (2, 3):
+        hosts.start(number, LOGINS + pings + cluster("pod1"))
+    hosts.await_mesh(1, 2, 3)
+    hosts.lab.link(3, "down")
+    hosts.await_mesh(1, 2)
+    hosts.servers[3].kill()
+    hosts.lab.link(3, "up")
+    assert hosts.admits(3, 2)
+    hosts.name(pod1=[1], pod2=[2], pod3=[4])
+    assert hosts.admits(4, 2) and not hosts.admits(3, 2)
+
+
+def test_a_member_that_restarts_while_one_seed_is_down_admits_the_others(hosts):
+    for number, listed in ((1, (2, 3, 4)), (2, (1,)), (3, (1, 2)), (4, (1, 2))):
+        hosts.start(number, LOGINS + cluster(*listed))
+    hosts.await_mesh(1, 2, 3, 4)
+    for number in (1, 3):
+        hosts.servers[number].kill()
+    hosts.await_mesh(2, 4)
+    member = hosts.start(3, LOGINS + cluster(1, 2))
+    hosts.await_mesh(2, 3, 4)
+    assert refusal(4) not in member.log() and not hosts.admits(5, 3)
+
+
 def test_a_server_that_dials_before_its_announcement_gets_in_later(hosts):
     hosts.start(1, LOGINS + cluster(more=OPEN))
     hosts.start(2, LOGINS + cluster(1))

@@ -38,16 +38,15 @@ std::string ListOf(const std::string& hosts, const std::string& more = "") {
 }
 
 TEST(Introductions, AGuardedServerVouchesOnlyForThoseThatItLists) {
-  Script script(GuardedWith({"10.0.0.2", "10.0.0.4"}));
+  Script script(GuardedWith({"10.0.0.2", "pod"}));
   JoinFrom(script, 5, "B", "10.0.0.2");
-  EXPECT_EQ(ListsSent(script), Lines{"#5 > INFO hosts 10.0.0.2"});
+  EXPECT_EQ(ListsSent(script), Lines{"#5 > INFO hosts 10.0.0.2 pod"});
+  script.Hear(5, ListOf(R"("10.0.0.3")"));
+  script.Take();
   JoinFrom(script, 6, "C", "10.0.0.3");
-  EXPECT_EQ(ListsSent(script), Lines{"#6 > INFO hosts 10.0.0.2"});
+  EXPECT_EQ(ListsSent(script), Lines{"#6 > INFO hosts 10.0.0.2 pod"});
   JoinFrom(script, 7, "D", "10.0.0.4", /*more=*/"");  // a nats-server
-  EXPECT_EQ(ListsSent(script),
-            (Lines{"#5 > INFO hosts 10.0.0.2 10.0.0.4", "#6 > INFO hosts 10.0.0.2 10.0.0.4"}));
-  script.Hear(5, "[FIN]");
-  EXPECT_EQ(ListsSent(script), Lines{"#6 > INFO hosts 10.0.0.4"});
+  EXPECT_EQ(ListsSent(script), Lines{});
 }
 
 TEST(Introductions, AnOpenServerVouchesForAllToWhoeverAsks) {
@@ -82,17 +81,34 @@ TEST(Introductions, GossipAboutAListedServerEndsWithItsRoute) {
   EXPECT_EQ(script.mesh().guests().announced, (HostsByTeller{{"10.0.0.2", {}}}));
 }
 
-TEST(Introductions, AnUnlistedMemberThatIsLostMayReturnUntilAPeerAdmitsFewer) {
-  Script script(GuardedWith({"10.0.0.2", "10.0.0.4"}));
+TEST(Introductions, TheListOfAListedServerIsPassedOnWhileThatIsDown) {
+  Script script(GuardedWith({"10.0.0.2"}));
   JoinFrom(script, 5, "B", "10.0.0.2");
-  JoinFrom(script, 6, "C", "10.0.0.3", R"("ip":"nats-route://10.0.0.3:1/")");
-  JoinFrom(script, 7, "D", "10.0.0.4", R"("ip":"nats-route://10.0.0.4:1/")");
-  for (const LinkId link : {6U, 7U}) script.Closed(link, proto::CloseReason::kReadError);
-  script.Hear(5, ListOf(""));
-  EXPECT_EQ(script.mesh().guests().announced,
-            (HostsByTeller{{"", {"10.0.0.3"}}, {"10.0.0.2", {}}}));
-  script.Hear(5, ListOf("", R"(,"martlet_narrowed":true)"));
-  EXPECT_EQ(script.mesh().guests().announced, (HostsByTeller{{"10.0.0.2", {}}}));
+  JoinFrom(script, 6, "C", "10.0.0.3");
+  JoinFrom(script, 7, "D", "10.0.0.4");
+  script.Hear(5, ListOf(R"("pod")"));
+  script.Hear(7, ListOf(R"("stranger")"));
+  script.Take();
+  script.Hear(7, "[FIN]");
+  EXPECT_EQ(ListsSent(script), Lines{});
+  script.Hear(5, "[FIN]");
+  EXPECT_EQ(ListsSent(script), Lines{"#6 > INFO hosts pod 10.0.0.2"});
+  JoinFrom(script, 8, "B2", "10.0.0.2");
+  script.Take();
+  script.Hear(8, ListOf(""));
+  EXPECT_EQ(ListsSent(script), (Lines{"#8 > INFO hosts 10.0.0.2", "#6 > INFO hosts 10.0.0.2"}));
+}
+
+TEST(Introductions, AListIsPassedOnForADay) {
+  Script script(GuardedWith({"10.0.0.2"}));
+  JoinFrom(script, 5, "B", "10.0.0.2");
+  JoinFrom(script, 6, "C", "10.0.0.3");
+  script.Hear(5, ListOf(R"("pod")"));
+  script.Hear(5, "[FIN]");
+  script.Take();
+  script.Pass(uint64_t{24} * 3'600'000);
+  script.Accept(7, "10.0.0.4");
+  EXPECT_EQ(ListsSent(script), Lines{"#6 > INFO hosts 10.0.0.2"});
 }
 
 TEST(Introductions, FewerGuestsHereOrOnAPeerPutTheLinksInDoubt) {
@@ -104,7 +120,8 @@ TEST(Introductions, FewerGuestsHereOrOnAPeerPutTheLinksInDoubt) {
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{});
   script.Reload(GuardedWith({"10.0.0.3"}));
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.2"});
-  EXPECT_EQ(ListsSent(script), (Lines{"#5 > INFO fewer hosts", "#6 > INFO fewer hosts"}));
+  EXPECT_EQ(ListsSent(script),
+            (Lines{"#5 > INFO fewer hosts 10.0.0.3", "#6 > INFO fewer hosts 10.0.0.3"}));
   script.Hear(6, ListOf("", R"(,"martlet_narrowed":true)"));
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.2"});
 }
