@@ -7,15 +7,16 @@ project('martlet', 'cpp',
                     'unity=on', 'unity_size=12'])
 
 cxx = meson.get_compiler('cpp')
-# Packages for a distribution must link with its libstdc++, so its older compiler has to build them.
-distribution_toolchain = get_option('distribution_toolchain')
-gcc_version = distribution_toolchain ? '>=12' : '>=16'
-if not cxx.version().version_compare(cxx.get_id() == 'clang' ? '>=22' : gcc_version)
+if not cxx.version().version_compare(cxx.get_id() == 'clang' ? '>=22' : '>=16')
   error('Martlet needs GCC 16 or Clang 22, and this compiler is version @0@. See docs/install.md#from-source'.format(
     cxx.version()))
 endif
 # Not cpp_std, because Debian 12's Meson does not know this value.
 add_project_arguments('-std=c++23', language: 'cpp')
+# Clang takes the library of the system's GCC, which may be an older one.
+if not cxx.has_header('format', args: '-std=c++23')
+  error('The C++ library lacks <format>. Name that of GCC 16 with --gcc-install-dir in CXXFLAGS')
+endif
 # Debian's Abseil includes <ciso646>, which answers with a #warning.
 warnings = ['-Wconversion', '-Wno-missing-field-initializers', '-Wno-cpp']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on'
@@ -28,10 +29,8 @@ elif get_option('unity') != 'on'
 endif
 if cxx.get_id() == 'gcc'
   warnings += '-Wno-restrict'  # the same for overlaps (GCC bug 105651)
-  if cxx.version().version_compare('>=13')
-    # False reports about the containers of libstdc++ and Abseil, after inlining.
-    warnings += ['-Wno-maybe-uninitialized', '-Wno-stringop-overread']
-  endif
+  # False reports about the containers of libstdc++ and Abseil, after inlining.
+  warnings += ['-Wno-maybe-uninitialized', '-Wno-stringop-overread']
 else
   # -Wconversion as GCC means it; and Debian's libraries use what the standard deprecates.
   warnings += ['-Wno-sign-conversion', '-Wno-deprecated-declarations']
@@ -113,6 +112,9 @@ older_glibc_lib = static_library('older_glibc', 'tools/packaging/older_glibc.cpp
 portable_dep = declare_dependency()
 if get_option('portable')
   portable_dep = declare_dependency(link_whole: older_glibc_lib, link_args: '-static-libstdc++')
+elif get_option('system_libstdcxx') != ''
+  # Hidden, because the system's Abseil and Snappy bring the system's libstdc++ into the process.
+  portable_dep = declare_dependency(link_args: ['-static-libstdc++', '-Wl,--exclude-libs,libstdc++.a'])
 endif
 
 # Declared here so that it lands in the top of the build directory.

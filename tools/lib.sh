@@ -16,10 +16,6 @@ BUILD_LIBRARIES=(absl_flat_hash_map absl_statusor absl_time boost/context/detail
   'libcurl >= 7.75' libmnl libsodium 'liburing >= 2.3' mimalloc.h 'openssl >= 3.0' RapidJSON snappy zlib)
 TEST_LIBRARIES=(benchmark gmock gtest)
 
-# With MARTLET_TOOLCHAIN=distribution, the older compilers of Debian and Ubuntu will do (docs/install.md).
-TOOLCHAIN_OPTIONS=()
-[ "${MARTLET_TOOLCHAIN:-}" != distribution ] || TOOLCHAIN_OPTIONS=(-Ddistribution_toolchain=true)
-
 # shellcheck source=tools/rust.sh
 . "$ROOT/tools/rust.sh"
 
@@ -114,7 +110,7 @@ missing_libraries() {
 
 # configure_without_apt [OPTION...]: configures the folder `build` with the libraries that the user has installed.
 configure_without_apt() {
-  local missing options=(--wrap-mode=nofallback "$@")
+  local missing options=("$@")
   [ -z "$(missing_libraries "${TEST_LIBRARIES[@]}")" ] || options+=(-Dtests=false -Dbenchmarks=false)
   # Meson decides, because it also finds libraries through CMake. But it names only the first that is missing.
   (configure_release build "${options[@]}") && return
@@ -132,7 +128,7 @@ configure_release() {
   shift
   [ -f "$ROOT/$folder/build.ninja" ] && return
   log=$(mktemp)
-  if ! meson setup "$ROOT/$folder" "$ROOT" --buildtype=release "${TOOLCHAIN_OPTIONS[@]}" "$@" >"$log" 2>&1; then
+  if ! meson setup "$ROOT/$folder" "$ROOT" --buildtype=release "$@" >"$log" 2>&1; then
     tail -n 30 "$log" >&2
     rm -f "$log"
     die "meson setup failed"
@@ -173,7 +169,6 @@ build_release_server() {
     say "Building the server. The first build compiles everything; later ones only what has changed."
   fi
   local options=()
-  choose_cargo || true # Meson looks for it again whenever one of its files has changed
   if [ ! -f "$ROOT/build/build.ninja" ] && ! find_rust; then
     say "Building without replicated streams. They need $(rust_needs)
 To add them later, delete the folder build and run this again."

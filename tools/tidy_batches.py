@@ -30,7 +30,6 @@ LOCAL_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 # them. The limit of nodes (75,000 by default) ends the search in the largest functions sooner.
 SHALLOW = ["--extra-arg=-Xclang", "--extra-arg=-analyzer-config", "--extra-arg=-Xclang",
            "--extra-arg=mode=shallow,max-nodes=20000"]
-CLANG_FLAGS = os.environ.get("MARTLET_CLANG_FLAGS", "").split()  # from tools/tidy
 
 
 class Checker:
@@ -40,7 +39,7 @@ class Checker:
         self.commands = {}
         settings = [pathlib.Path(name).read_text(encoding="utf-8") for name in tracked_settings()]
         version = subprocess.run([tidy, "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout
-        self.known = KnownClean(version, str(deep), *CLANG_FLAGS, *settings)
+        self.known = KnownClean(version, str(deep), *settings)
         with open(os.path.join(folder, "compile_commands.json"), encoding="utf-8") as text:
             for entry in json.load(text):
                 path = os.path.realpath(os.path.join(entry["directory"], entry["file"]))
@@ -106,7 +105,7 @@ class Checker:
         """What it says of `path`."""
         command = [self.tidy, "--quiet", "--extra-arg=-Wno-unknown-warning-option"]
         command += [] if self.deep else SHALLOW
-        done = subprocess.run([*command, path, "--", *flags, *CLANG_FLAGS],
+        done = subprocess.run([*command, path, "--", *flags],
                               cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True, errors="replace", check=False)
         # It counts what it suppressed in foreign headers, too.

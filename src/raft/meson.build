@@ -1,5 +1,5 @@
 replication = get_option('replication')
-cargo_version = distribution_toolchain ? '1.85' : '1.100'
+cargo_version = '1.100'
 cargo = find_program('cargo', version: '>=' + cargo_version, required: replication)
 # Without it, a crate would run a protoc that it brings along. The crate takes no other major version.
 protoc = find_program('protoc', version: ['>=3.1', '<4'], required: replication)
@@ -18,7 +18,7 @@ if has_replication
   cargo_folder = get_option('cargo_target_dir')
   cross = []
   if meson.is_cross_build()
-    cross = [host_machine.cpu_family() + '-unknown-linux-gnu', meson.get_external_property('rust_sysroot', '')]
+    cross = [host_machine.cpu_family() + '-unknown-linux-gnu']
   endif
   raft_core = custom_target('raft_core',
     output: 'libmartlet_raft.a',

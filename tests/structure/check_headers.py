@@ -19,7 +19,6 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 COMMON = os.path.join(ROOT, "src", "precompiled", "header", "common.h")
 PRECOMPILED = "common.pch"
-CLANG_FLAGS = os.environ.get("MARTLET_CLANG_FLAGS", "").split()  # from tools/tidy
 
 sys.path.append(os.path.join(ROOT, "tools"))
 from known_clean import KnownClean  # noqa: E402  (found by the line above)
@@ -44,7 +43,7 @@ def compile_alone(command, build, known, header):
     key = known.key(["c++", *command[1:]], source, build, system=False)
     if key and known.has(key):
         return ""
-    done = subprocess.run(command + [*CLANG_FLAGS, "-include-pch", PRECOMPILED, "-fsyntax-only", source], cwd=build,
+    done = subprocess.run(command + ["-include-pch", PRECOMPILED, "-fsyntax-only", source], cwd=build,
                           capture_output=True, text=True, check=False)
     if key and not done.returncode:
         known.add(key)
@@ -61,11 +60,10 @@ def main():
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
     command = [options.clang, *compile_flags(options.build)]
-    subprocess.run(command + [*CLANG_FLAGS, "-fpch-instantiate-templates", "-x", "c++-header", COMMON,
+    subprocess.run(command + ["-fpch-instantiate-templates", "-x", "c++-header", COMMON,
                               "-o", PRECOMPILED], cwd=options.build, check=True)
     with open(COMMON, encoding="utf-8") as common:
-        known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read(),
-                           *CLANG_FLAGS)
+        known = KnownClean(subprocess.check_output([options.clang, "--version"], text=True), common.read())
     paths = [os.path.abspath(name) for name in options.headers]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:

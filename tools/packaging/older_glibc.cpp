@@ -1,5 +1,5 @@
 // The functions that glibc 2.34 lacks, for the programs of the tarball. The server calls the first;
-// Debian's static libstdc++ and libcrypt call the others.
+// the static libstdc++ and libcrypt call the others.
 #include <cerrno>
 #include <csignal>
 #include <cstddef>

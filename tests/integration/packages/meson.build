@@ -6,7 +6,6 @@ if sanitizer == 'none'
   test('package-sources', python3,
     args: pytest + [files('test_package_sources.py')] + (get_option('companion') ? ['--martlet', martlet_cli] : []),
     suite: 'integration')
-  test('finding-cargo', python3, args: pytest + [files('test_finding_cargo.py')], suite: 'integration')
   test('long-installations', python3,
     args: pytest + [files('test_installations.py')],
     suite: 'long', is_parallel: false, timeout: 3600)

@@ -100,7 +100,11 @@ def test_debian_packages(root, built):
     root.install(built("libmartlet*[0-9]_*_*.deb"), built("libmartlet-dev_*.deb"))
     (module,) = root.path("/usr/lib").glob("*/pkgconfig/martlet.pc")
     flags = run("pkg-config", f"--define-variable=prefix={root.path('/usr')}", "--cflags", "--libs", module).stdout
-    run("c++", "-std=c++20", ROOT / "tests/embedding/example.cpp", "-o", root.path("/srv/example"), *flags.split())
+    # A program and the library free each other's strings, so both must use the program's runtime.
+    (library,) = root.path("/usr/lib").glob("*/libmartlet.so")
+    needed = run("nm", "--dynamic", "--undefined-only", library).stdout
+    assert all(f" {name}@" in needed for name in ("_Znwm", "_ZdlPvm", "__cxa_begin_catch", "__gxx_personality_v0"))
+    run("/usr/bin/c++", "-std=c++20", ROOT / "tests/embedding/example.cpp", "-o", root.path("/srv/example"), *flags.split())
     with private_network():
         assert "MSG greet.you 1 5" in root.run("/srv/example", user=NOBODY).stdout
 
@@ -130,9 +134,9 @@ def test_tarball_finds_the_authorities_of_other_distributions(root, built, serve
 def test_meson_install_outlives_its_clone(root, built, tmp_path):
     clone = tmp_path / "clone"
     run("git", "clone", "--depth=1", ROOT.as_uri(), clone)
-    # With Debian's compiler, because the root has Debian's libstdc++.
-    run("bash", "-ec", ". tools/lib.sh; CXX='ccache /usr/bin/g++' meson setup build -Dtests=false -Dbenchmarks=false "
-        "-Ddistribution_toolchain=true; ninja -C build", cwd=clone)
+    (runtime,) = root.path("/usr/lib").glob("*/libstdc++.so.6")
+    run("bash", "-ec", ". tools/lib.sh; meson setup build -Dtests=false -Dbenchmarks=false "
+        f"-Dsystem_libstdcxx={runtime}; ninja -C build", cwd=clone)
     config = root.path("/usr/local" + CONFIG)
     run("meson", "install", "-C", clone / "build", "--destdir", root.folder)
     assert "store_dir" in config.read_text()

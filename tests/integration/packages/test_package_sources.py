@@ -79,7 +79,7 @@ def link_files(sources, target, without):
 
 def test_run_without_apt(tmp_path):
     tree = link_files([ROOT], tmp_path / "tree", "build.*")
-    programs = link_files(["/usr/bin"], tmp_path / "bin", "apt.*|dpkg.*|cmake|ninja")
+    programs = link_files(os.get_exec_path(), tmp_path / "bin", "apt.*|dpkg.*|cmake|ninja|cargo")
     # Meson really configures; the minutes of compiling are left out.
     (programs / "ninja").write_text(
         f'#!/bin/sh\n[ "$3" = martlet-server ] || exec {shutil.which("ninja")} "$@"\nln -s /bin/echo "$2/$3"\n')
@@ -87,7 +87,7 @@ def test_run_without_apt(tmp_path):
     modules = output("pkg-config", "--variable=pc_path", "pkg-config").strip().split(":")
 
     def run_without(pattern, folder):
-        environment = {"PATH": programs, "HOME": tmp_path, "MARTLET_TOOLCHAIN": "distribution",
+        environment = {"PATH": programs, "HOME": tmp_path,
                        "PKG_CONFIG_LIBDIR": link_files(modules, tmp_path / folder, pattern)}
         return subprocess.run([tree / "tools/run", "-p", "5222"], env=environment, capture_output=True, text=True,
                               timeout=300, check=False)
@@ -116,6 +116,12 @@ def test_the_package_upgrades_in_place_only_what_cannot_freeze(server, tmp_path,
     output("dpkg", "--version")  # or the test is skipped
     output("env", f"PATH={tmp_path}:{os.environ['PATH']}", "sh", "-c", script, "postinst", "configure", "0.2.0")
     assert (tmp_path / "calls").read_text().split() == expected
+
+
+@pytest.mark.parametrize(("version", "accepted"), [("1.99.0", False), ("1.100.0", True)])
+def test_replication_needs_rust_1_100(version, accepted):
+    script = f'. "$0"; cargo() {{ echo cargo {version}; }}; is_recent_cargo'
+    assert (subprocess.run(["bash", "-c", script, ROOT / "tools/lib.sh"], check=False).returncode == 0) == accepted
 
 
 @pytest.mark.parametrize(("cpus", "gib", "jobs"), [(2, 64, 2), (16, 16, 5), (2, 4, 1), (4, 1, 1)])

@@ -27,7 +27,7 @@ def configure():
         run(ROOT / "tools/packaging/make-sysroot", SYSROOT)
     if not (BUILD / "build.ninja").exists():
         with_tools("meson", "setup", BUILD, "--cross-file", SYSROOT / "cross.ini", "-Dreplication=enabled",
-                   "-Ddistribution_toolchain=true", "-Dbenchmarks=false")
+                   "-Dcpp_link_args=-static-libstdc++", "-Dbenchmarks=false")
 
 
 def build(*programs):
