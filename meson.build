@@ -57,13 +57,6 @@ endif
 # time with -O1, and code that waits for a disk in three quarters with -O2.
 cold_options = get_option('optimization') == '3' ? ['optimization=1'] : []
 warm_options = get_option('optimization') == '3' ? ['optimization=2'] : []
-if cxx.get_id() == 'gcc' and get_option('optimization') == '3'
-  add_project_arguments('-specs=' + meson.project_source_root() / 'tools/skipped_passes.specs', language: 'cpp')
-  if host_machine.cpu_family() == 'x86_64'
-    # These processors reorder instructions themselves, and the pass takes 3 % of the time.
-    add_project_arguments('-fno-schedule-insns2', language: 'cpp')
-  endif
-endif
 # Each block instantiates the templates of its headers again, which costs GCC up to six seconds in the upper layers.
 # So a library there is one block, except in unoptimized builds, where smaller blocks make a change quicker to try.
 one_block = get_option('optimization') == '0' ? [] : ['unity_size=1000']

@@ -24,19 +24,6 @@ subdir('resolver')
 subdir('config')
 subdir('ops')
 subdir('monitor')
-
-# Folders that are cold throughout. As one block they instantiate the templates that they share only once.
-management_needs = [declare_dependency(link_with: auth_lib), base_dep, handover_dep, json_dep, proto_dep, subject_dep, transport_dep]
-management_lib = static_library('management',
-  accounts_sources, cluster_sources, config_sources, gateway_sources, host_sources, leaf_sources, monitor_sources,
-  ops_sources, resolver_sources, handover_process_sources, auth_login_sources, bucket_sources, metrics_sources,
-  override_options: cold_options + one_block,
-  dependencies: [precompiled_dep, management_needs, absl_time_dep, crypt_dep, curl_header_dep, sodium_dep])
-foreach folder : ['accounts', 'auth', 'bucket', 'cluster', 'config', 'gateway', 'host', 'leaf', 'metrics', 'monitor', 'ops',
-                  'resolver']
-  set_variable(folder + '_dep', declare_dependency(link_with: management_lib, dependencies: management_needs))
-endforeach
-
 subdir('delivery')
 subdir('session')
 subdir('store')
@@ -50,7 +37,8 @@ subdir('tuning')
 subdir('server')
 
 # These folders include the same headers, so they are two blocks: the path of a message, and the rest.
-server_needs = [delivery_dep, jetstream_dep, io_dep, config_dep]
+server_needs = [config_dep, delivery_dep, gateway_dep, host_dep, io_dep, jetstream_dep, leaf_dep, monitor_dep, ops_dep,
+                resolver_dep]
 shard_lib = static_library('shard', session_sources, shard_sources,
   override_options: one_block,
   dependencies: [precompiled_dep, server_needs])

@@ -21,8 +21,6 @@ TEST_LIBRARIES=(benchmark gmock gtest)
 
 # What one clone has compiled serves the next one, wherever it lies. Precompiled headers need the last two.
 export CCACHE_NOHASHDIR=1 CCACHE_BASEDIR=$ROOT CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1
-# By default ccache knows GCC's specs file by its time, which differs in each clone.
-export CCACHE_COMPILERCHECK=content
 # GLIBC_TUNABLES for compilers, not for servers: with their heap in huge pages they take a tenth less time.
 export COMPILER_TUNABLES=glibc.malloc.hugetlb=1
 

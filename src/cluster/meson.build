@@ -1,5 +1,4 @@
-# Compiled in management_lib; src/meson.build says why.
-cluster_sources = files(
+cluster_lib = static_library('cluster',
   'advertised_urls.cpp',
   'authorization.cpp',
   'census.cpp',
@@ -45,4 +44,7 @@ cluster_sources = files(
   'stream_conflict.cpp',
   'stream_host.cpp',
   'stream_neighbours.cpp',
-  'wrong_port.cpp')
+  'wrong_port.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, handover_dep, proto_dep])
+cluster_dep = declare_dependency(link_with: cluster_lib, dependencies: [handover_dep, proto_dep])

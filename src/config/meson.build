@@ -1,5 +1,4 @@
-# Compiled in management_lib; src/meson.build says why.
-config_sources = files(
+config_lib = static_library('config',
   'access.cpp',
   'account_keys.cpp',
   'adjustments.cpp',
@@ -43,6 +42,9 @@ config_sources = files(
   'unix_socket_keys.cpp',
   'validate.cpp',
   'value.cpp',
-  'websocket_keys.cpp')
+  'websocket_keys.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, accounts_dep, bucket_dep, transport_dep])
+config_dep = declare_dependency(link_with: config_lib, dependencies: [accounts_dep, bucket_dep, transport_dep])
 
 config_extra_sources = files('explain.cpp', 'given.cpp')

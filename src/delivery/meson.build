@@ -38,5 +38,5 @@ delivery_lib = static_library('delivery',
              cxx.get_supported_arguments('-mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign')],
   # One block, so that the compiler sees the whole path of a message.
   override_options: one_block,
-  dependencies: [accounts_dep, leaf_dep, mqtt_dep, subject_dep, proto_dep, s2_dep])
-delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, leaf_dep, mqtt_dep, subject_dep, proto_dep, s2_dep])
+  dependencies: [accounts_dep, leaf_dep, metrics_dep, mqtt_dep, subject_dep, proto_dep, s2_dep])
+delivery_dep = declare_dependency(link_with: delivery_lib, dependencies: [accounts_dep, leaf_dep, metrics_dep, mqtt_dep, subject_dep, proto_dep, s2_dep])

@@ -1,5 +1,4 @@
-# Compiled in management_lib; src/meson.build says why.
-gateway_sources = files(
+gateway_lib = static_library('gateway',
   'core.cpp',
   'dialer.cpp',
   'gateways.cpp',
@@ -10,4 +9,7 @@ gateway_sources = files(
   'own_info.cpp',
   'remote.cpp',
   'state.cpp',
-  'stream_sharing.cpp')
+  'stream_sharing.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, cluster_dep])
+gateway_dep = declare_dependency(link_with: gateway_lib, dependencies: cluster_dep)

@@ -1,6 +1,5 @@
-# Compiled in management_lib; src/meson.build says why.
-handover_process_sources = files('next_binary.cpp', 'program.cpp', 'record_file.cpp', 'role.cpp', 'rollback.cpp')
-handover_lib = static_library('handover', 'fields.cpp',
+handover_lib = static_library('handover', 'fields.cpp', 'next_binary.cpp', 'program.cpp', 'record_file.cpp', 'role.cpp',
+  'rollback.cpp',
   implicit_include_directories: false,  # its features.h would hide that of the C library
   override_options: warm_options,
   dependencies: [precompiled_dep, base_dep])

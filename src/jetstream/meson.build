@@ -260,7 +260,7 @@ jetstream_lib = static_library('jetstream',
 jetstream_dep = declare_dependency(
   link_with: [jetstream_lib, jetstream_cold_lib],
   dependencies: [store_dep, raft_dep, archive_dep, bucket_dep, auth_dep, config_dep, json_dep, metrics_dep, handover_dep,
-    proto_dep])
+    cluster_dep, ops_dep, proto_dep, resolver_dep])
 preflight_dep = jetstream_dep
 
 jetstream_extra_sources = files('backup/store_import.cpp')

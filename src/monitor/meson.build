@@ -6,8 +6,7 @@ foreach name : ['index.html', 'console.css', 'main.js', 'data.js', 'format.js', 
 endforeach
 configure_file(input: 'console_files.h.in', output: 'console_files.h', configuration: {'FILES': '\n'.join(console_files)})
 
-# Compiled in management_lib; src/meson.build says why.
-monitor_sources = files(
+monitor_lib = static_library('monitor',
   'account_definition.cpp',
   'accounts.cpp',
   'client_command.cpp',
@@ -37,4 +36,7 @@ monitor_sources = files(
   'subsz.cpp',
   'summary.cpp',
   'system_requests.cpp',
-  'varz.cpp')
+  'varz.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, accounts_dep, http_dep, metrics_dep])
+monitor_dep = declare_dependency(link_with: monitor_lib, dependencies: [accounts_dep, http_dep, metrics_dep])

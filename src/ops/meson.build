@@ -1,5 +1,4 @@
-# Compiled in management_lib; src/meson.build says why.
-ops_sources = files(
+ops_lib = static_library('ops',
   'cluster_flags.cpp',
   'command_line.cpp',
   'flag_value.cpp',
@@ -18,4 +17,7 @@ ops_sources = files(
   'tls_help.cpp',
   'upgrade_command.cpp',
   'upgrade_request.cpp',
-  'usage.cpp')
+  'usage.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, handover_dep, json_dep])
+ops_dep = declare_dependency(link_with: ops_lib, dependencies: [handover_dep, json_dep])

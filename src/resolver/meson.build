@@ -1,5 +1,4 @@
-# Compiled in management_lib; src/meson.build says why.
-resolver_sources = files(
+resolver_lib = static_library('resolver',
   'account_jwt.cpp',
   'claim_object.cpp',
   'deletion.cpp',
@@ -8,4 +7,7 @@ resolver_sources = files(
   'retried_files.cpp',
   'sharing.cpp',
   'store.cpp',
-  'trust.cpp')
+  'trust.cpp',
+  override_options: cold_options + one_block,
+  dependencies: [precompiled_dep, accounts_dep])
+resolver_dep = declare_dependency(link_with: resolver_lib, dependencies: accounts_dep)

@@ -17,5 +17,5 @@ doctor_lib = static_library('doctor',
   'threads.cpp',
   'verdict.cpp',
   override_options: cold_options + ['unity_size=20'],
-  dependencies: [precompiled_dep, host_dep, io_dep, json_dep, mnl_dep])
-doctor_dep = declare_dependency(link_with: doctor_lib, dependencies: [host_dep, io_dep, json_dep, mnl_dep])
+  dependencies: [precompiled_dep, bucket_dep, host_dep, io_dep, json_dep, mnl_dep])
+doctor_dep = declare_dependency(link_with: doctor_lib, dependencies: [bucket_dep, host_dep, io_dep, json_dep, mnl_dep])

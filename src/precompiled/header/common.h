@@ -30,14 +30,3 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_format.h>
 #include <absl/strings/str_join.h>
-
-// Nothing here uses std::format, but <chrono> has inline functions that do. libstdc++ declares
-// these two instantiations only up to C++20, so each file would spend half a second on them.
-#if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE == 16 && !defined(__clang__)
-namespace std::__format {
-extern template _Sink_iter<char> __do_vformat_to<char, 1>(_Sink_iter<char>, string_view,
-                                                          format_context&);
-extern template _Sink_iter<wchar_t> __do_vformat_to<wchar_t, 1>(_Sink_iter<wchar_t>, wstring_view,
-                                                                wformat_context&);
-}  // namespace std::__format
-#endif

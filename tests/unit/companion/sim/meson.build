@@ -3,7 +3,7 @@ simulation_needs = [tests_precompiled_dep, leaf_dep, sim_dep, gtest_dep]
 simulation_cases = static_library('simulation_cases', 'leaf_simulation_test.cpp', 'simulation_test.cpp',
   'supercluster_test.cpp', pic: false, dependencies: simulation_needs, override_options: test_options)
 # The linker keeps the first copy of a template, and those of the cases are not optimized.
-test('simulation', executable('simulation_test', link_whole: [sim_lib, management_lib, simulation_cases],
+test('simulation', executable('simulation_test', link_whole: [sim_lib, cluster_lib, gateway_lib, leaf_lib, simulation_cases],
   dependencies: simulation_needs),
   # The mutants test the simulator's checks, which one build is enough for.
   args: sanitizer == 'none' ? [] : ['--gtest_filter=-Mutants.*'],
