@@ -28,12 +28,12 @@ if get_option('companion') and get_option('tests')
   test('floor-relay', python3,
     args: pytest + [files('../tests/integration/test_floor_relay.py')],
     env: {'FLOOR_RELAY': floor_relay.full_path(), 'MARTLET': martlet_cli.full_path()},
-    depends: [floor_relay, martlet_cli], suite: ['integration', 'rotated'])
+    depends: [floor_relay, martlet_cli], suite: 'integration')
 endif
 if get_option('tests')
   test('bench-driver', python3,
     args: pytest + [files('../tests/integration/test_bench_driver.py')],
-    suite: ['integration', 'rotated'])
+    suite: 'integration')
 endif
 
 subdir('shards')

@@ -6,6 +6,9 @@ import subprocess
 import test_rotation
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+# The commits on which .ci/run has passed on this machine, one on each line.
+PASSED = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "martlet" / "passed"
+RECENT_COMMITS = 20
 
 
 def git(*words: str) -> str | None:
@@ -20,6 +23,24 @@ def changed_since(commit: str, *paths: str) -> list[str] | None:
     changed = git("diff", "--name-only", "--diff-filter=d", commit, "--", *paths)
     new = git("ls-files", "--others", "--exclude-standard", "--", *paths)
     return None if changed is None or new is None else changed.splitlines() + new.splitlines()
+
+
+def submission_base() -> str:
+    """MARTLET_BASE, or the last earlier commit on which CI has passed here, or one a few commits back."""
+    if base := os.environ.get("MARTLET_BASE"):
+        return base
+    passed = set(PASSED.read_text().split()) if PASSED.exists() else set()
+    ancestors = (git("rev-list", "--first-parent", "HEAD~") or "").split()
+    return next((one for one in ancestors if one in passed), f"HEAD~{RECENT_COMMITS}")
+
+
+def submission() -> list[str]:
+    """The files that have changed since that commit. Without the history, all sources count."""
+    changed = changed_since(submission_base())
+    if changed is None:
+        return [str(path.relative_to(ROOT)) for top in ("bench", "include", "src", "tests", "tools")
+                for path in (ROOT / top).rglob("*") if path.is_file()]
+    return changed
 
 
 def releases() -> list[str]:
@@ -46,3 +67,11 @@ def seed() -> int:
     if not text.isdecimal():
         raise SystemExit(f"MARTLET_SEED must be a decimal number, not {text}")
     return int(text)
+
+
+def record_pass() -> None:
+    """The next submission begins after this commit, unless the run has seen other files than the commit's."""
+    if git("status", "--porcelain") == "":
+        PASSED.parent.mkdir(parents=True, exist_ok=True)
+        with PASSED.open("a") as record:
+            print(git("rev-parse", "HEAD"), file=record)

@@ -4,18 +4,18 @@ import itertools
 import pathlib
 import random
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
+from test_areas import touched
 from test_programs import HEAVY, PARTS, Program
 
 BACKENDS = ("io_uring", "epoll")
 SANITIZERS = ("asan", "tsan")
 COUNT = len(BACKENDS) * len(SANITIZERS) * PARTS
 # The suites of which a run takes one part.
-DIVIDED_IN_RELEASE = ("interop", "timing")
+DIVIDED_IN_RELEASE = ("integration", "interop", "timing")
 DIVIDED_WITH_SANITIZER = ("transcripts",)
 ALWAYS = "always"  # the tag of programs that the release build runs in each run of CI, on all their backends
-ROTATED = "rotated"  # the tag of programs that are divided although their suite is not
 SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
 SMALL_PARTS = 8  # of the suite integration, for a sanitizer; the seed chooses one
 
@@ -26,6 +26,7 @@ class Rotation:
     both_backends: bool = False
     is_short: bool = False
     seed: int = 0
+    changed: Collection[str] = ()  # the files of the submission
 
     @property
     def backends(self) -> Sequence[str]:
@@ -61,11 +62,13 @@ class Rotation:
                 chosen += members[self.seed % SMALL_PARTS::SMALL_PARTS]
             elif suite in divided:
                 in_turns += members
+                if suite == "integration":
+                    chosen += touched(members, self.changed)
             else:
-                tag = HEAVY if sanitized else ROTATED
-                chosen += [one for one in members if tag not in one.tags]
-                in_turns += [one for one in members if tag in one.tags]
-        return chosen + in_turns[self.part::PARTS]
+                heavy = [one for one in members if sanitized and HEAVY in one.tags]
+                chosen += [one for one in members if one not in heavy]
+                in_turns += heavy
+        return chosen + [one for one in in_turns[self.part::PARTS] if one not in chosen]
 
     def _with_second_backend(self, chosen: Sequence[Program], programs: Sequence[Program]) -> list[Program]:
         """Of the suite integration only one part gets it, because all would not fit the time of CI."""

@@ -2,7 +2,7 @@
 """Builds and runs the tests, and closes with one block that counts them all.
 
   tools/test                five minutes with tests of each part of the product (tools/short_tests.txt)
-  tools/test ci             most of integration, a third of interop and timing, one of releases, one sanitizer
+  tools/test ci             the tests of what has changed, a third of the slow suites, one of releases, one sanitizer
   tools/test all            every stage but long, whole and --strict; run it before a release
   tools/test NAME...        a stage or a suite, whole; a suite alone runs in the release stage
   tools/test --quick        before a commit: unit, structure, transcripts, clang-tidy over what changed
@@ -48,7 +48,6 @@ AT_THE_END = ("timing", "long")
 STAGE_NAMES = (*(stage.name for stage in STAGES), *BESIDE_RELEASE, *AT_THE_END)
 QUICK_SUITES = ("unit", "structure", "transcripts")
 JOBS = min(2 * len(os.sched_getaffinity(0)), test_programs.JOBS_MAX)
-RECENT_COMMITS = 20  # CI runs once for several commits
 MINUTES_PER_STAGE = 45
 MINUTES_FOR_LONG = 48 * 60
 
@@ -84,9 +83,10 @@ def arguments() -> argparse.Namespace:
         parser.error(f"--only: {why}")
     options.seed = checkout.seed()
     if options.rotation or "ci" in names or not (names or options.only):
-        both_backends = "ci" in names and checkout.changed_since(f"HEAD~{RECENT_COMMITS}", "src/io") != []
+        changed = checkout.submission() if "ci" in names else []
+        both_backends = any(name.startswith("src/io/") for name in changed)
         options.rotation = Rotation(checkout.rotation_number(options.rotation), both_backends, is_short=not names,
-                                    seed=options.seed)
+                                    seed=options.seed, changed=changed)
     if "ci" in names:
         names |= {"release", "interop", "releases", "timing", options.rotation.sanitizer}
     if options.only and not names and not options.quick:
@@ -112,7 +112,8 @@ def describe_run(options: argparse.Namespace) -> str:
     command = shlex.join([f"MARTLET_SEED={options.seed}", "tools/test", *sys.argv[1:]])
     if rotation := options.rotation:
         choice = f"{' and '.join(rotation.backends)}; {', '.join(options.stages)}"
-        command = f"MARTLET_ROTATION={rotation.number} {command}  # {choice}"
+        base = f"MARTLET_BASE={checkout.submission_base()} " if "ci" in options.names else ""
+        command = f"{base}MARTLET_ROTATION={rotation.number} {command}  # {choice}"
     return "To repeat: " + command
 
 

@@ -1,4 +1,4 @@
-"""Of the C++ files given, prints those that changed since the last release, `--`, and the rotation's folders."""
+"""Of the C++ files given, prints those of the submission, `--`, and the rotation's folders."""
 import os
 import re
 import sys
@@ -29,8 +29,8 @@ def includer(header: str, includes: Mapping[str, Collection[str]]) -> str:
     return header
 
 
-def select(includes: Mapping[str, Collection[str]], changed: Collection[str] | None, rotation: int) -> list[str]:
-    if changed is None or any(name.endswith(".clang-tidy") for name in changed):
+def select(includes: Mapping[str, Collection[str]], changed: Collection[str], rotation: int) -> list[str]:
+    if any(name.endswith(".clang-tidy") for name in changed):
         return sorted(includes)
     chosen = includes.keys() & changed
     chosen |= {includer(name, includes) for name in chosen if name.endswith(".h")}
@@ -40,4 +40,4 @@ def select(includes: Mapping[str, Collection[str]], changed: Collection[str] | N
 
 if __name__ == "__main__":
     print(*select({name: INCLUDE.findall((checkout.ROOT / name).read_text()) for name in sys.argv[1:]},
-                  checkout.changed_since(checkout.releases()[-1]), checkout.rotation_number()), sep="\n")
+                  checkout.submission(), checkout.rotation_number()), sep="\n")

@@ -40,5 +40,5 @@ if get_option('tests')
   test('shard-counts', python3,
     args: pytest + [files('../../tests/integration/test_shard_counts.py')],
     env: {'LOCKSTEP': lockstep.full_path()},
-    depends: [lockstep, sharing_tool], suite: ['integration', 'rotated'], priority: 1)
+    depends: [lockstep, sharing_tool], suite: 'integration', priority: 1)
 endif

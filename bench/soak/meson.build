@@ -27,7 +27,7 @@ if get_option('companion') and get_option('tests')
       test(name, python3,
         args: pytest + ['--soak', soak, '--soak-share', sanitizer == 'none' ? '1' : '0.1', '--relay', faulty_relay,
                         '-k', cases, meson.project_source_root() / 'tests/integration/test_soak.py'],
-        suite: ['integration', 'rotated'], priority: 1)
+        suite: 'integration', priority: 1)
     endforeach
   endif
 endif

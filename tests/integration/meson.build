@@ -33,7 +33,7 @@ endif
 if sanitizer == 'none'
   test('delivery-checker-self-test', delivery_checker,
     args: ['--self-test'],
-    suite: ['integration', 'rotated'])
+    suite: 'integration')
 endif
 
 # src/meson.build names the server's executable() so.
@@ -49,7 +49,7 @@ if is_variable('martlet_server')
     args: [files('check_delivery.py'), '--checker', delivery_checker, '--server', martlet_server,
            '--shards', '2', '--backends', 'io_uring,epoll', '--profiles', 'latency,throughput',
            '--messages', '4000000'],
-    suite: ['integration', 'rotated'])
+    suite: 'integration')
 
   # So few members that shards keep losing their last one.
   test('order-when-members-leave', python3,
@@ -198,12 +198,12 @@ if is_variable('martlet_server')
     foreach name, cases : {'scenarios': 'test_scenario', 'checks': 'not test_scenario'}
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, '-k', cases, files('test_martlet_bench.py')],
-        suite: ['integration', 'rotated'], priority: 1)
+        suite: 'integration', priority: 1)
     endforeach
     foreach name : ['mix', 'scale', 'sweep']
       test('martlet-bench-' + name, python3,
         args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_' + name + '.py')],
-        suite: ['integration', 'rotated'], priority: 1)
+        suite: 'integration', priority: 1)
     endforeach
     test('martlet-doctor', python3,
       args: pytest + ['--martlet', martlet_cli, files('test_doctor.py')],
@@ -213,7 +213,7 @@ if is_variable('martlet_server')
       suite: 'integration')
     test('martlet-bench-streams', python3,
       args: pytest + ['--martlet', martlet_cli, '--relay', faulty_relay, files('test_bench_streams.py')],
-      suite: ['integration', 'rotated'], priority: 1)
+      suite: 'integration', priority: 1)
   endif
 
   # What must judge time, held against the machine's own pauses; a sanitizer has nothing to say there.
@@ -264,7 +264,7 @@ if sanitizer == 'none'
     dependencies: [precompiled_dep, server_dep, mimalloc_dep], override_options: cold_options)
   test('without-replication', python3,
     args: pytest + ['--server', unreplicated_server, files('test_without_replication.py')],
-    suite: ['integration', 'rotated'])
+    suite: 'integration')
 endif
 
 # One folder for each feature.

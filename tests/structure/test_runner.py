@@ -10,6 +10,8 @@ import time
 
 import pytest
 
+import checkout
+import test_areas
 import test_builds
 import test_programs
 import test_results
@@ -231,10 +233,46 @@ def test_a_short_run_has_each_listed_program_once_and_needs_no_fuzz_target(progr
     assert "tests/fuzz/config_replay" in {target for one in programs for target in one.targets} - targets
 
 
+@pytest.mark.parametrize("number", range(COUNT))
+@pytest.mark.parametrize(("changed", "beginning"), [("src/session/mqtt/sweeper.cpp", "mqtt-"),
+                                                    ("tests/integration/test_logs.py", "logs"),
+                                                    ("tests/integration/login/host_stage.py", "guarded-ports")])
+def test_every_rotation_runs_the_tests_of_what_has_changed(programs, number, changed, beginning):
+    programs = [one for one in programs if one.suite == "integration" and "epoll" not in one.name]
+    chosen = {one.name for one in Rotation(number, changed=[changed]).select(programs, False)}
+    assert {one.name for one in programs if one.name.startswith(beginning)} <= chosen
+    assert len(chosen) < 0.6 * len(programs)
+
+
+def test_each_folder_has_an_area_and_each_area_has_programs(programs):
+    areas = test_areas.areas()
+    assert all((test_areas.ROOT / folder).is_dir() for folder in areas)
+    assert {f"src/{path.name}/" for path in (test_areas.ROOT / "src").iterdir() if path.is_dir()} <= areas.keys()
+    assert [name for names in areas.values() for name in names
+            if not any(one.name.startswith(name) for one in programs)] == []
+
+
+def test_a_submission_begins_after_the_last_commit_that_passed(tmp_path, monkeypatch):
+    monkeypatch.setattr(checkout, "ROOT", tmp_path / "tree")
+    monkeypatch.setattr(checkout, "PASSED", tmp_path / "passed")
+    monkeypatch.delenv("MARTLET_BASE", raising=False)
+    (checkout.ROOT / "src").mkdir(parents=True)
+    checkout.git("init")
+    for name in "abc":
+        (checkout.ROOT / "src" / name).touch()
+        checkout.git("add", ".")
+        checkout.git("-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", name)
+        if name == "a":
+            assert checkout.submission() == ["src/a"]
+            checkout.record_pass()
+    checkout.record_pass()  # a second run of one commit takes the same files
+    assert checkout.submission() == ["src/b", "src/c"]
+
+
 def test_clang_tidy_sees_all_changes_in_each_rotation_and_the_rest_in_one():
     includes = {"src/a/inner.h": [], "src/a/outer.h": ["a/inner.h"], "src/b/user.cpp": ["a/outer.h"],
                 "src/c/new.cpp": [], "src/d/old.cpp": []}
     chosen = [select(includes, ["src/a/inner.h", "src/c/new.cpp", "README.md"], n) for n in range(COUNT)]
     assert all(one[:4] == ["src/a/inner.h", "src/b/user.cpp", "src/c/new.cpp", "--"] for one in chosen)
     assert set().union(*chosen) == {*includes, "--"}
-    assert select(includes, None, 0) == select(includes, [".clang-tidy"], 0) == sorted(includes)
+    assert select(includes, [".clang-tidy"], 0) == sorted(includes)

@@ -3,6 +3,6 @@ if sanitizer == 'none'
   host_faults = shared_module('host-faults', 'host_faults.cpp', dependencies: dependency('dl'))
   test('host-refusals', python3, args: pytest + [files('test_host_refusals.py')],
     env: {'MARTLET_HOST_FAULTS': host_faults.full_path()}, depends: host_faults,
-    suite: ['integration', 'heavy', 'rotated'])
+    suite: ['integration', 'heavy'])
   shared_module('thread-stalls', 'thread_stalls.cpp')
 endif

@@ -5,6 +5,6 @@ if is_variable('martlet_server') and get_option('companion')
     test(name, python3,
       args: pytest + ['--martlet', martlet_cli, '--part', sanitizer == 'none' ? '1/1' : sample,
                       files('test_' + name + '.py')],
-      suite: ['integration'] + (name == 'reload_every_key' and sanitizer == 'none' ? ['heavy', 'rotated'] : []))
+      suite: ['integration'] + (name == 'reload_every_key' and sanitizer == 'none' ? ['heavy'] : []))
   endforeach
 endif

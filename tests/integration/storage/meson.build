@@ -13,7 +13,7 @@ test('stalled-streams', python3, args: pytest + [files('test_stalled_streams.py'
 test('encoding', python3,
   args: pytest + [files('test_compression.py', 'test_encryption.py', 'test_secure_delete.py')] +
         (get_option('companion') ? ['--martlet', martlet_cli] : []),
-  suite: ['integration', 'heavy', 'rotated'])
+  suite: ['integration', 'heavy'])
 
 # A sanitizer must be the first library, and needs descriptors of its own.
 if sanitizer == 'none'

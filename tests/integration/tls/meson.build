@@ -3,7 +3,7 @@ test('tls', python3,
   args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
         files('test_tls_chains.py', 'test_tls_files.py', 'test_tls_handshakes.py', 'test_tls_ocsp.py',
               'test_user_text.py'),
-  suite: ['integration', 'heavy', 'rotated'])
+  suite: ['integration', 'heavy'])
 test('tls_peers', python3,
   args: pytest + (sanitizer == 'none' ? [] : ['-k', 'not reference']) +
         files('test_ocsp_peer.py', 'test_route_certificates.py'),

@@ -12,7 +12,7 @@ foreach name, file : upgrade_files
   test('upgrade-' + name, python3, args: pytest + upgrade_backends + files(file),
     env: is_variable('file_faults') ? {'MARTLET_FILE_FAULTS': file_faults.full_path()} : {},
     depends: is_variable('file_faults') ? [file_faults] : [],
-    suite: ['integration'] + (name == 'links' ? ['heavy', 'rotated'] : []))
+    suite: ['integration'] + (name == 'links' ? ['heavy'] : []))
 endforeach
 if get_option('companion')
   test('upgrade-cluster-command', python3,
