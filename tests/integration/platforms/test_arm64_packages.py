@@ -4,7 +4,7 @@ import pathlib
 
 import pytest
 
-from arm64_build import CPU, ROOT
+from arm64_build import CPU, ROOT, with_tools
 from debian_root import run
 from smoke_checks import check_pub_sub, check_stream, fill_stream
 from tarball_symbols import check_needs_only_an_old_glibc
@@ -27,6 +27,7 @@ def check_serves(server, root, program):
 
 
 def test_tarball_runs_with_the_compiler_s_runtime_alone(built, server, tmp_path):
+    with_tools("need_packages", "libgcc-s1-arm64-cross")
     run("tar", "xf", *built.glob("*-aarch64.tar.gz"), "-C", tmp_path, "--strip-components=1")
     check_needs_only_an_old_glibc(tmp_path, "AArch64")
     check_serves(server, "/usr/aarch64-linux-gnu", tmp_path / "bin/martlet-server")
