@@ -111,7 +111,7 @@ absl::StatusOr<RoleKeys> RoleCredentials::Fetch() {
   const bool is_sts = source_.kind == RoleSource::Kind::kWebIdentity;
   absl::StatusOr<std::string> text;
   if (source_.kind == RoleSource::Kind::kContainer) {
-    HttpRequest request = {"GET", source_.url};
+    http::HttpRequest request = {"GET", source_.url};
     if (!token->empty()) request.headers.push_back("authorization: " + *token);
     text = Send(std::move(request), *token);
   } else {
@@ -154,10 +154,11 @@ absl::StatusOr<std::string> RoleCredentials::AskInstance() {
   return Send({"GET", roles + session_.Escape(role->substr(0, role->find('\n'))), headers}, *token);
 }
 
-absl::StatusOr<std::string> RoleCredentials::Send(HttpRequest request, const std::string& secret) {
+absl::StatusOr<std::string> RoleCredentials::Send(http::HttpRequest request,
+                                                  const std::string& secret) {
   request.response_bytes_max = size_t{64} << 10;
   request.timeout = std::chrono::seconds(5);
-  request.may_use_proxy = source_.kind == RoleSource::Kind::kWebIdentity;
+  if (source_.kind != RoleSource::Kind::kWebIdentity) request.proxy = "";
   std::string response;
   const absl::StatusOr<int64_t> code = session_.Send(request, response);
   const absl::Status status = code.ok() ? StatusOfResponse(*code, response, secret) : code.status();

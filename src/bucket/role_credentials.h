@@ -6,8 +6,9 @@
 
 #include <absl/status/statusor.h>
 
-#include "bucket/curl_session.h"
+#include "bucket/bucket.h"
 #include "bucket/role_protocol.h"
+#include "http/curl_session.h"
 
 namespace martlet::bucket {
 
@@ -17,7 +18,7 @@ namespace martlet::bucket {
 /// Thread: one, beside its own.
 class RoleCredentials {
  public:
-  /// REQUIRES: LoadCurl() has succeeded, and the source has a kind.
+  /// REQUIRES: http::LoadCurl() has succeeded, and the source has a kind.
   RoleCredentials(RoleSource source, const Cancelled& cancelled);
   ~RoleCredentials();
   RoleCredentials(const RoleCredentials&) = delete;
@@ -35,13 +36,13 @@ class RoleCredentials {
   absl::StatusOr<RoleKeys> Fetch();
   absl::StatusOr<std::string> AskWithWebIdentity(const std::string& token);
   absl::StatusOr<std::string> AskInstance();
-  absl::StatusOr<std::string> Send(HttpRequest request, const std::string& secret);
+  absl::StatusOr<std::string> Send(http::HttpRequest request, const std::string& secret);
 
   const RoleSource source_;
   const Cancelled& cancelled_;
   Shared& shared_;
   Cancelled stops_ = false;
-  CurlSession session_;  // the renewer's
+  http::CurlSession session_;  // the renewer's
   std::thread renewer_;
 };
 

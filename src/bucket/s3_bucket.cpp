@@ -18,10 +18,10 @@
 
 #include "base/clock.h"
 #include "base/random.h"
-#include "bucket/curl_session.h"
 #include "bucket/role_credentials.h"
 #include "bucket/s3_responses.h"
 #include "bucket/signature.h"
+#include "http/curl_session.h"
 
 namespace martlet::bucket {
 namespace {
@@ -107,7 +107,7 @@ class S3Bucket final : public Bucket {
 
   absl::Status GetVersioned(const std::string& name, VersionedText& out) override {
     absl::Status status = Request({"GET", UrlOf(name), {}, {}, kVersionedBytesMax}, out.text);
-    const std::string& etag = session_.etag();
+    const std::string& etag = session_.details().etag;
     const bool is_usable =
         !etag.empty() && std::ranges::all_of(etag, [](char c) { return c > ' ' && c <= '~'; });
     out.version = is_usable ? etag : kNoVersion;
@@ -133,7 +133,7 @@ class S3Bucket final : public Bucket {
   absl::Status PutIf(const std::string& condition, const std::string& name,
                      std::span<const std::string> parts) {
     std::string response;
-    HttpRequest request = {"PUT", UrlOf(name), encryption_headers_, parts};
+    http::HttpRequest request = {"PUT", UrlOf(name), encryption_headers_, parts};
     request.headers.push_back(ChecksumHeader(parts));
     if (!condition.empty()) request.headers.push_back(condition);
     return Request(std::move(request), response);
@@ -166,7 +166,7 @@ class S3Bucket final : public Bucket {
                                          " is malformed or too long");
   }
 
-  static bool IsSmall(const HttpRequest& request) {
+  static bool IsSmall(const http::HttpRequest& request) {
     size_t bytes = 0;
     for (const std::string& part : request.body) bytes += part.size();
     return bytes <= kSmallBytes;
@@ -191,7 +191,8 @@ class S3Bucket final : public Bucket {
     return role_->Get();
   }
 
-  absl::Status Attempt(HttpRequest request, const std::string& body_sha256, std::string& response) {
+  absl::Status Attempt(http::HttpRequest request, const std::string& body_sha256,
+                       std::string& response) {
     const absl::StatusOr<Credentials> keys = Keys();
     if (!keys.ok()) return keys.status();
     const Signer signer = {*keys, region_, base::UnixNanoseconds() / 1'000'000'000};
@@ -205,7 +206,7 @@ class S3Bucket final : public Bucket {
   }
 
   // Callers repeat a failed request too, after longer pauses.
-  absl::Status Request(HttpRequest request, std::string& response) {
+  absl::Status Request(http::HttpRequest request, std::string& response) {
     constexpr std::chrono::milliseconds kStep(10);
     // The socket's buffer hides the progress of the end of a large upload.
     request.may_be_doubled = IsSmall(request);
@@ -230,7 +231,7 @@ class S3Bucket final : public Bucket {
   const bool instance_role_;
   const std::vector<std::string> encryption_headers_;
   const Cancelled& cancelled_;
-  CurlSession session_;
+  http::CurlSession session_;
   std::optional<RoleCredentials> role_;
   base::Random random_{base::MonotonicNanoseconds()};
 };
@@ -240,7 +241,7 @@ class S3Bucket final : public Bucket {
 absl::StatusOr<std::unique_ptr<Bucket>> OpenS3(const OffloadOptions& options,
                                                const Location& location,
                                                const Cancelled& cancelled) {
-  if (absl::Status loaded = LoadCurl(); !loaded.ok()) return loaded;
+  if (absl::Status loaded = http::LoadCurl(); !loaded.ok()) return loaded;
   return std::make_unique<S3Bucket>(options, location, RegionOf(options), cancelled);
 }
 

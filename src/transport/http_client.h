@@ -17,10 +17,10 @@ struct HttpRequest {
   std::string url;
   std::string_view content_type = {};
   std::string_view body = {};  // empty: a GET
-  /// See BlockingSocket for these two.
   std::chrono::steady_clock::time_point deadline;
+  /// For each connection. Time in which this process does not run is not charged to the peer.
   std::chrono::nanoseconds peer_timeout{0};
-  size_t response_bytes_max = 0;               // with the head
+  size_t response_bytes_max = 0;
   std::shared_ptr<const TlsContext> tls = {};  // null: the system's authorities
   bool uses_proxy = false;                     // of the environment, except for loopback
   bool may_leave_tls = false;                  // by a redirect
@@ -30,8 +30,10 @@ struct HttpRequest {
 /// connection for each.
 ///
 /// Thread: any.
-/// Errors: those of BlockingSocket. Another status is kUnavailable too, except that 429 blames this
-///         side: kResourceExhausted. kOutOfRange: the response is too large.
+/// Errors: kUnavailable: the peer, its name or the network has failed, or the status is another
+/// one.
+///         Any other code means that the peer may be well: this host lacks something, the status is
+///         429, the response is too large, or time has run out, which can be the fault of either.
 absl::StatusOr<std::string> FetchHttp(const HttpRequest& request);
 
 }  // namespace martlet::transport

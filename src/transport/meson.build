@@ -1,7 +1,6 @@
 transport_needs = [precompiled_dep, proto_dep, s2_dep, openssl_dep, zlib_dep]
 # What runs for a start, a reload or a handshake.
 transport_cold_lib = static_library('transport_cold', http_sources,
-  'blocking_socket.cpp',
   'certificate.cpp',
   'certificate_chain.cpp',
   'certificate_choice.cpp',
@@ -23,7 +22,7 @@ transport_cold_lib = static_library('transport_cold', http_sources,
   'tls_names.cpp',
   'websocket_upgrade.cpp',
   override_options: cold_options + one_block,
-  dependencies: transport_needs)
+  dependencies: [transport_needs, curl_header_dep])
 transport_lib = static_library('transport',
   'deflate.cpp',
   'layer_stack.cpp',

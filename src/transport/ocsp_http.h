@@ -12,8 +12,8 @@ namespace martlet::transport {
 /// responder is verified with the system's authorities.
 absl::StatusOr<std::string> SendOcspRequest(const std::string& url, const std::string& request);
 
-/// The same with GET alone, which web caches can answer. The responder has `timeout` for each round
-/// trip. Only the error kUnavailable means that it is unreachable: see FetchHttp().
+/// The same with GET alone, which web caches can answer. The responder has `timeout` for each
+/// connection. Only the error kUnavailable means that it is unreachable: see FetchHttp().
 absl::StatusOr<std::string> GetOcspResponse(const std::string& url, const std::string& request,
                                             std::chrono::nanoseconds timeout);
 

@@ -10,6 +10,7 @@
 #include <openssl/err.h>
 
 #include "base/check.h"
+#include "http/curl_session.h"
 #include "transport/certificate.h"
 #include "transport/certificate_chain.h"
 #include "transport/certificate_choice.h"
@@ -184,8 +185,36 @@ OpensslPtr<SSL> TlsContext::State::NewConnection(PeerCheck& peer) const {
   return ssl;
 }
 
+bool TlsContext::State::ShareWith(SSL_CTX* foreign) {
+  ::SSL_CTX_set_options(foreign, SSL_OP_NO_RENEGOTIATION);
+  ::SSL_CTX_set_max_cert_list(foreign, kPeerChainBytesMax);
+  ::SSL_CTX_set_cert_cb(foreign, PresentCertificate, this);
+  // Not as its ordinary store, to which the library may add.
+  return SSL_CTX_set1_verify_cert_store(foreign, ::SSL_CTX_get_cert_store(context.get())) == 1 &&
+         SetAlgorithms(foreign, options).ok();
+}
+
+std::string TlsContext::State::VerifyServer(X509_STORE_CTX* lookup, const std::string& host) const {
+  if (!options.insecure) {
+    const ChainResult result = VerifyChain(lookup, {&host, 1}, ::time(nullptr));
+    ::ERR_clear_error();  // of paths that led nowhere
+    ::X509_STORE_CTX_set_error(lookup, result.code);
+    if (result.code != X509_V_OK) {
+      return "tls: failed to verify certificate: " + result.error + " (" +
+             ChainText(::X509_STORE_CTX_get0_untrusted(lookup)) + ")";
+    }
+  }
+  proto::TlsFacts facts;
+  facts.certificates.push_back(Describe(::X509_STORE_CTX_get0_cert(lookup)));
+  return facts.IsPinned(options.pinned_certs) ? "" : "certificate not pinned";
+}
+
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(
     const TlsOptions& options, Secrets secrets, std::shared_ptr<OcspCache> ocsp_cache) {
+  // Not at the first handshake, which could find no library, or no descriptor to load it with.
+  if (options.ocsp_peer.verify) {
+    if (absl::Status loaded = http::LoadCurl(); !loaded.ok()) return loaded;
+  }
   auto state = std::make_unique<State>();
   state->options = options;
   state->ocsp_cache = std::move(ocsp_cache);

@@ -22,6 +22,11 @@ struct PeerCheck {
 struct TlsContext::State {
   /// Connects if `peer` has hosts, else accepts.
   OpensslPtr<SSL> NewConnection(PeerCheck& peer) const;
+  /// Gives the context of another library's client these algorithms, authorities and certificates.
+  /// This object must outlive it.
+  bool ShareWith(SSL_CTX* foreign);
+  /// For such a client: why the server's certificate is refused, or empty.
+  std::string VerifyServer(X509_STORE_CTX* lookup, const std::string& host) const;
   /// Null: there is none.
   X509* first_certificate() const { return pairs.empty() ? nullptr : pairs[0].certificate.get(); }
 

@@ -1,9 +1,8 @@
-// The claims of an account behind the signature, and the HTTP response in which its JWT may come.
+// The claims of an account behind the signature.
 //
-// Input: one byte: odd for version 1; then the member `nats`. The same text is read as a response,
-// as the location of a redirect, and as the turn of a deletion.
-// Held to be true: a catalog takes every valid account, with one place for the token of each
-// import.
+// Input: one byte: odd for version 1; then the member `nats`. The same text is read as the turn of
+// a deletion. Held to be true: a catalog takes every valid account, with one place for the token of
+// each import.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,8 +11,6 @@
 
 #include "accounts/catalog.h"
 #include "base/check.h"
-#include "http/fetched.h"
-#include "http/target.h"
 #include "input.h"
 #include "resolver/account_jwt.h"
 #include "resolver/store.h"
@@ -25,11 +22,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Input input(data, size);
   const int64_t version = input.Byte() % 2 == 1 ? 1 : 2;
   const std::string text(input.Rest());
-  CHECK(http::ReadFetched(text, /*is_closed=*/true).state != http::Fetched::State::kIncomplete);
-  if (const auto next = http::Target::Parse("http://a/b/c?d")->Follow(text)) {
-    CHECK(next->resource.starts_with('/'));
-    CHECK((next->url.host + next->resource).find_first_of(" \r\n") == std::string::npos);
-  }
   if (const auto turn = resolver::Turn::Parse(text))
     CHECK(resolver::Turn::Parse(turn->Text()) == turn);
 

@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "http/curl_session.h"
 #include "transport/http_client.h"
 
 namespace martlet::control {
@@ -18,6 +19,7 @@ absl::StatusOr<std::shared_ptr<const UrlSource>> UrlSource::Create(const Resolve
   if (!url || (url->scheme != "http" && url->scheme != "https") || url->hostname().empty()) {
     return absl::InvalidArgumentError("the account resolver needs an http or https URL");
   }
+  if (absl::Status loaded = http::LoadCurl(); !loaded.ok()) return loaded;
   auto source = std::make_shared<UrlSource>();
   source->url_ = *std::move(url);
   source->url_.fragment.clear();

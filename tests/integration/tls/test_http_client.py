@@ -1,4 +1,5 @@
 """Each of the server's HTTP requests passes ordinary gateways and proxies."""
+import contextlib
 import ssl
 import threading
 
@@ -8,8 +9,8 @@ from account_server import AccountServer
 from harness import wait_for
 from ocsp_responder import ALLOW, PATIENT, REVOKED, ROOT, Handler, Responder, start
 from realm import Realm, admits
-from tls_peers import context
-from tls_pki import Cert, bundle, pair, trusting
+from tls_peers import TLS12, context
+from tls_pki import LOCALHOST, Cert, authority, bundle, pair, trusting
 
 LENIENT = f"{PATIENT}, {ALLOW}"
 
@@ -28,9 +29,9 @@ def strict_gateway(status, behind):
     return Responder(gateway)
 
 
-def with_tls(gateway=Handler.answer):
+def with_tls(gateway=Handler.answer, tls=None):
     responder = Responder(gateway)
-    tls = context(Cert(ROOT), side=ssl.PROTOCOL_TLS_SERVER)
+    tls = tls or context(Cert(ROOT), side=ssl.PROTOCOL_TLS_SERVER)
     responder.get_request = lambda: (tls.wrap_socket(responder.socket.accept()[0], server_side=True), ("", 0))
     responder.url = responder.url.replace("http", "https")
     return responder
@@ -66,6 +67,81 @@ def test_the_resolver_behind_a_gateway(server):
               pytest.raises(RuntimeError, match="redirect from https to http")):
             server(config=realm.config(f'URL("{gateway.url}/accounts/")', rest=f"resolver_tls {{{trusting(ROOT)}}}"))
         web.shutdown()
+
+
+def serving(realm):
+    """Its answers have no length, and end without a close_notify."""
+    return lambda request: request.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + realm.system.jwt.encode())
+
+
+def test_each_setting_of_resolver_tls(server):
+    realm, trust = Realm(), trusting(ROOT)
+    own, stranger, misnamed = Cert(ROOT), Cert(authority()), Cert(ROOT, names=(LOCALHOST,))
+
+    def check(refusal, keys, certificate=own, verifies=False, **options):
+        tls = context(certificate, side=ssl.PROTOCOL_TLS_SERVER, **options)
+        if verifies:
+            tls.verify_mode = ssl.CERT_REQUIRED
+            tls.load_verify_locations(bundle(ROOT))
+        outcome = pytest.raises(RuntimeError, match=f"could not fetch.*{refusal}")
+        with with_tls(serving(realm), tls) as web, outcome if refusal else contextlib.nullcontext():
+            server(config=realm.config(f'URL("{web.url}/")', rest=f"resolver_tls {{{keys}}}"),
+                   env={"SSL_CERT_FILE": bundle(stranger.issuer)})
+
+    check(None, trust)
+    check(None, "timeout: 5", stranger)
+    check("unknown authority", trust, stranger)
+    check("failed to verify certificate", trust, misnamed)
+    check(None, f"{trust}, insecure: true", stranger)
+    check(None, f'{trust}, pinned_certs: ["{own.pin()}"]')
+    check("not pinned", f'{trust}, pinned_certs: ["{stranger.pin()}"]')
+    check("not pinned", f'insecure: true, pinned_certs: ["{stranger.pin()}"]')
+    check(None, f"{trust}, {pair(Cert(ROOT))}", verifies=True)
+    check(".", trust, verifies=True)
+    check(None, trust, version=TLS12)
+    check("protocol version", f'{trust}, min_version: "1.3"', version=TLS12)
+    check("handshake failure", f"{trust}, curve_preferences: [CurveP256]", curve="secp384r1")
+
+
+def test_a_login_stays_with_its_origin(server):
+    realm, seen = Realm(), []
+
+    def gateway(request):
+        step = request.path.split("/")[1]
+        seen.append((request.path, request.headers["Authorization"]))
+        location = {"a": "../b/x%2Fy z", "b": f"{first.url}/c/", "c": second.url.removeprefix("http:") + "/d/"}
+        return request.refuse(302, f"Location: {location[step]}\r\n") if step in location else serving(realm)(request)
+
+    with Responder(gateway) as first, Responder(gateway) as second:
+        server(config=realm.config(f'URL("{first.url.replace("//", "//u:v%40@")}/a/")'))
+    login = "Basic dTp2QA=="
+    assert seen[:4] == [("/a/", login), ("/b/x%2Fy%20z", login), ("/c/", login), ("/d/", None)]
+
+
+@pytest.mark.parametrize("location", ["file:///dev/null", "ftp://127.0.0.1:{port}/", ""])
+def test_a_redirect_leads_only_to_http(server, location):
+    def gateway(request):
+        request.refuse(302, f"Location: {location.format(port=request.server.server_port)}\r\n")
+
+    with Responder(gateway) as web, pytest.raises(RuntimeError, match="302 X without a valid location") as refusal:
+        server(config=Realm().config(f'URL("{web.url.replace("//", "//u:hidden@")}/")'))
+    assert "hidden" not in str(refusal.value)
+
+
+def test_which_variables_name_a_proxy(server, server_command):
+    realm = Realm()
+    with Responder() as proxy, Responder() as responder, Responder(serving(realm)) as web:
+        unset = dict.fromkeys(["no_proxy", "NO_PROXY"], "")
+        server(config=realm.config(f'URL("http://LOCALHOST:{web.server_port}/")'), env=unset | {"http_proxy": proxy.url})
+        proxy.responses = responder.responses
+        for host, env, asked in [("LOCALHOST", {"all_proxy": proxy.url, "http_proxy": ""}, responder),
+                                 ("127.0.0.1", {"http_proxy": proxy.url}, responder),
+                                 ("LOCALHOST", {"http_proxy": proxy.url, "no_proxy": "LOCALHOST"}, responder),
+                                 ("LOCALHOST", {"http_proxy": proxy.url}, proxy)]:
+            responder.url = f"http://{host}:{responder.server_port}"
+            certificate = responder.issue()
+            with start(server_command, env=unset | env) as one:
+                assert one.accepts(context(certificate)) and certificate.x509.serial_number in asked.asked, env
 
 
 def test_which_answers_are_an_outage(server_command):
