@@ -13,6 +13,8 @@
 #include <sys/un.h>
 #include <utility>
 
+#include <absl/strings/ascii.h>
+
 #include "base/go_text.h"
 #include "base/net_address.h"
 
@@ -179,8 +181,7 @@ absl::StatusOr<SyslogTarget> ParseSyslogUrl(std::string_view url) {
       (!starts_with_letter || !std::all_of(scheme.begin(), scheme.end(), IsSchemeCharacter))) {
     return ParseError(url, "first path segment in URL cannot contain colon");
   }
-  std::transform(scheme.begin(), scheme.end(), scheme.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  absl::AsciiStrToLower(&scheme);
 
   const std::string_view rest = colon == url.npos ? std::string_view() : url.substr(colon + 1);
   if (scheme == "unix") return SyslogTarget{SyslogNetwork::kUnix, std::string(PathOf(rest))};

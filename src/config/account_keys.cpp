@@ -5,6 +5,7 @@
 #include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
@@ -51,7 +52,7 @@ std::optional<MappingOptions::Destination> ReadDestination(const Value& value, R
   bool weighted = false;
   for (const Map::Entry& pair : map->entries()) {
     const Entry entry{pair.key, pair.value, reading};
-    const std::string key = LowerCase(pair.key);
+    const std::string key = base::Lower(pair.key);
     if (key == "dest" || key == "destination") {
       ReadInto(entry, out.subject);
     } else if (key == "cluster") {
@@ -159,7 +160,7 @@ void ReadTrace(const Entry& entry, Account& account) {
   } else if (const Map* map = entry.value.map()) {
     for (const Map::Entry& pair : map->entries()) {
       const Entry one{pair.key, pair.value, entry.reading};
-      const std::string key = LowerCase(pair.key);
+      const std::string key = base::Lower(pair.key);
       if (key == "dest") {
         ReadTraceDestination(one, account);
       } else if (key == "sampling") {

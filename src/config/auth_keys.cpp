@@ -2,9 +2,12 @@
 #include <algorithm>
 #include <cstdio>
 
+#include <absl/strings/ascii.h>
+
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "base/nearest_word.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
@@ -130,9 +133,7 @@ const std::string_view kConnectionTypes[] = {"STANDARD", "WEBSOCKET", "LEAFNODE"
 void ReadConnectionTypes(const Entry& entry, User& user) {
   std::string unknown;  // as Go prints a list of strings with %q
   for (const std::string& type : entry.Strings("allowed connection types")) {
-    std::string upper = type;
-    std::transform(upper.begin(), upper.end(), upper.begin(),
-                   [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+    const std::string upper = absl::AsciiStrToUpper(type);
     if (std::find(std::begin(kConnectionTypes), std::end(kConnectionTypes), upper) !=
         std::end(kConnectionTypes)) {
       user.connection_types.push_back(upper);
@@ -406,7 +407,7 @@ bool HasRules(const std::optional<Permissions>& permissions) {
 void DropPasswordVariable(const Map& map, Authorization& auth) {
   if (!auth.user.empty() || !auth.users || auth.users->empty()) return;
   const bool has_setting = std::ranges::any_of(map.entries(), [](const Map::Entry& pair) {
-    const std::string key = LowerCase(pair.key);
+    const std::string key = base::Lower(pair.key);
     return (key == "pass" || key == "password") && !pair.value.used_as_variable;
   });
   if (!has_setting) auth.password.clear();

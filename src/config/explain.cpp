@@ -7,6 +7,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "base/redaction.h"
+#include "base/text.h"
 #include "config/parser.h"
 #include "config/plan.h"
 #include "config/reading.h"
@@ -60,7 +61,7 @@ std::string FileValue(const std::string& key, const Value& value) {
   if (const Map* map = value.map()) {
     for (const Map::Entry& entry : map->entries()) {
       // The name of a variable does not tell whether it holds a secret.
-      const std::string name = entry.value.used_as_variable ? "password" : LowerCase(entry.key);
+      const std::string name = entry.value.used_as_variable ? "password" : base::Lower(entry.key);
       absl::StrAppend(&items, items.empty() ? "" : ", ", FileKey(entry.key), ": ",
                       FileValue(name, entry.value));
     }
@@ -83,7 +84,7 @@ std::string FileLiteral(const KeyInfo& key, const std::string& text) {
 const Value* ValueOf(const KeyInfo& key, const Map& map) {
   const Value* last = nullptr;
   for (const Map::Entry& entry : map.entries()) {
-    if (std::find(key.names.begin(), key.names.end(), LowerCase(entry.key)) != key.names.end()) {
+    if (std::find(key.names.begin(), key.names.end(), base::Lower(entry.key)) != key.names.end()) {
       last = &entry.value;
     }
   }

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
@@ -53,7 +54,7 @@ void ReadOffloadCache(const Entry& entry, OffloadOptions& block) {
 void CheckOwnSize(const Entry& entry, JetStream&) {
   int64_t size = 0;
   const std::string wrong = WrongSize(entry.value, size);
-  if (!wrong.empty()) entry.Error(LowerCase(entry.key) + " " + wrong);
+  if (!wrong.empty()) entry.Error(base::Lower(entry.key) + " " + wrong);
 }
 
 void CheckMetaCompactSize(const Entry& entry, JetStream& block) {
@@ -76,7 +77,7 @@ void CheckParseable(const Entry& entry, Block&) {
 void ReadCipher(const Entry& entry, JetStream& block) {
   const std::string* name = entry.String();
   if (name == nullptr) return;
-  const std::string lower = LowerCase(*name);
+  const std::string lower = base::Lower(*name);
   if (lower == "chacha" || lower == "chachapoly") {
     block.cipher = StoreCipher::kChaCha;
   } else if (lower == "aes") {
@@ -89,7 +90,7 @@ void ReadCipher(const Entry& entry, JetStream& block) {
 void ReadScope(const Entry& entry, JetStream& block) {
   const std::string* name = entry.String();
   if (name == nullptr) return;
-  const std::string lower = LowerCase(*name);
+  const std::string lower = base::Lower(*name);
   if (lower != "cluster" && lower != "supercluster")
     return entry.Error("scope must be cluster or supercluster, not " + GoQuote(*name));
   block.scope = lower == "cluster" ? JetStreamScope::kCluster : JetStreamScope::kSupercluster;
@@ -111,7 +112,7 @@ void ReadStreamShards(const Entry& entry, JetStream& block) {
 
 void ReadExtensionHint(const Entry& entry, JetStream&) {
   const std::string* hint = entry.String();
-  if (hint == nullptr || LowerCase(*hint) != "will_extend") return;
+  if (hint == nullptr || base::Lower(*hint) != "will_extend") return;
   entry.reading.config.extension_needs.push_back(
       {entry.value.where, std::string(entry.key), "a JetStream that extends that of the hub"});
 }
@@ -119,7 +120,7 @@ void ReadExtensionHint(const Entry& entry, JetStream&) {
 // Like server tags, it is compared in lower case.
 void ReadUniqueTag(const Entry& entry, JetStream& block) {
   if (const std::string* tag = entry.String())
-    block.unique_tag = LowerCase(base::Trim(*tag, " \t\r\n"));
+    block.unique_tag = base::Lower(base::Trim(*tag, " \t\r\n"));
 }
 
 void CheckStoreDir(const Entry& entry, JetStream&) {
@@ -130,7 +131,7 @@ void CheckStoreDir(const Entry& entry, JetStream&) {
 
 void ReadSync(const Entry& entry, JetStream& block) {
   const std::string* text = entry.value.As<std::string>();
-  if (text != nullptr && LowerCase(*text) == "always") return;
+  if (text != nullptr && base::Lower(*text) == "always") return;
   block.sync_interval = entry.Duration(entry.key).value_or(nanoseconds(0));
 }
 
@@ -359,7 +360,7 @@ constexpr Key<JetStream> kJetStreamKeys[] = {
 std::optional<bool> OnOrOff(const Entry& entry) {
   if (const bool* on = entry.value.As<bool>()) return *on;
   if (const std::string* text = entry.value.As<std::string>()) {
-    const std::string lower = LowerCase(*text);
+    const std::string lower = base::Lower(*text);
     if (lower == "enabled" || lower == "enable") return true;
     if (lower == "disabled" || lower == "disable") return false;
     entry.Error("Expected 'enabled' or 'disabled' for string value, got '" + *text + "'");

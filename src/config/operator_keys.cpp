@@ -6,6 +6,7 @@
 #include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/operator_claims.h"
@@ -81,7 +82,7 @@ void ReadResolverMap(const Entry& entry, const Map& map, ResolverOptions& out) {
   bool good = true;
   bool has_hard_delete = false;
   out.directory = ResolverValue<std::string>(map, "dir", entry);
-  const std::string type = LowerCase(ResolverValue<std::string>(map, "type", entry));
+  const std::string type = base::Lower(ResolverValue<std::string>(map, "type", entry));
   out.allow_delete = ResolverValue<bool>(map, "allow_delete", entry);
   out.hard_delete = ResolverValue<bool>(map, "hard_delete", entry, &has_hard_delete);
   out.limit = ResolverValue<int64_t>(map, "limit", entry);
@@ -116,7 +117,7 @@ void ReadResolverMap(const Entry& entry, const Map& map, ResolverOptions& out) {
 
 // "MEM", "MEMORY", or "URL(http://...)" somewhere in the text, in any case.
 void ReadResolverText(const Entry& entry, const std::string& text, ResolverOptions& out) {
-  const std::string lower = LowerCase(text);
+  const std::string lower = base::Lower(text);
   // The reference also takes a URL with "mem" in it for the memory resolver.
   if (!lower.starts_with("url(") && lower.find("mem") != lower.npos) {
     out.kind = ResolverOptions::Kind::kMemory;

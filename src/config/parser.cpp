@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "config/lexer.h"
 #include "config/reading.h"
 #include "config/runes.h"
@@ -114,7 +115,8 @@ absl::Status Parser::WithoutSecret(const Item& item, const absl::Status& error) 
                                (item.type == ItemType::kVariable &&
                                 (error.message().find(" integer") != std::string_view::npos ||
                                  error.message().find(" float '") != std::string_view::npos));
-  if (!is_about_number || keys_.empty() || !IsSecretKey(LowerCase(keys_.back().text))) return error;
+  if (!is_about_number || keys_.empty() || !IsSecretKey(base::Lower(keys_.back().text)))
+    return error;
   return Invalid("the value of '" + keys_.back().text + "' on line " + std::to_string(item.line) +
                  " begins like a number, but is none: put it in quotes");
 }

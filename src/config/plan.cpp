@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/go_parse.h"
+#include "base/text.h"
 #include "config/keys.h"
 #include "config/show.h"
 
@@ -138,7 +139,7 @@ namespace {
 std::string DigestOf(const Key<Config>& key, const Map& values) {
   std::string digest;
   for (const Map::Entry& entry : values.entries()) {
-    const std::string lower = LowerCase(entry.key);
+    const std::string lower = base::Lower(entry.key);
     if (std::find(key.names.begin(), key.names.end(), lower) == key.names.end()) continue;
     Map one;
     one.Set("", entry.value);

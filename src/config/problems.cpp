@@ -1,10 +1,10 @@
 #include "config/problems.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "base/go_text.h"
 #include "base/nearest_word.h"
+#include "base/text.h"
 
 namespace martlet::config {
 namespace {
@@ -16,8 +16,7 @@ constexpr size_t kExcerptBytesMax = 160;  // of a line of the file
 
 // Whether the line could hold what must not be shown.
 bool MayHoldSecret(std::string_view line) {
-  std::string lower(line);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string lower = base::Lower(line);
   for (const std::string_view word :
        {"pass", "token", "seed", "key", "ek", "jwt", "creds", "secret", "$2", "@"}) {
     if (lower.find(word) != lower.npos) return true;

@@ -8,6 +8,7 @@
 #include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "subject/subject.h"
 
@@ -28,13 +29,6 @@ std::string TypeHint(const Value& value, std::string_view wanted) {
 }
 
 }  // namespace
-
-std::string LowerCase(std::string_view text) {
-  std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return lower;
-}
 
 void UnknownField(const Entry& entry, const std::vector<std::string_view>& known) {
   entry.reading.problems.UnknownField(entry.value.where, entry.key, known);
@@ -306,7 +300,7 @@ std::optional<std::vector<std::string>> ReadSubjects(const Entry& entry, bool wi
 }
 
 std::string CompressionName(const std::string& written, std::string_view mode_for_on) {
-  std::string mode = LowerCase(written);
+  std::string mode = base::Lower(written);
   if (mode == "on" || mode == "enabled" || mode == "true") return std::string(mode_for_on);
   if (mode == "disabled" || mode == "false") return "off";
   if (mode == "not_supported") return "not supported";

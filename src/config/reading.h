@@ -14,6 +14,7 @@
 
 #include <martlet/options.h>
 
+#include "base/text.h"
 #include "config/blocks.h"
 #include "config/environment.h"
 #include "config/problems.h"
@@ -144,11 +145,9 @@ struct Key {
   Setting second_setting = {};  // where the reference has two options for the key
 };
 
-std::string LowerCase(std::string_view text);
-
 template <class Block>
 const Key<Block>* FindKey(std::span<const Key<Block>> keys, std::string_view name) {
-  const std::string lower = LowerCase(name);
+  const std::string lower = base::Lower(name);
   for (const Key<Block>& key : keys) {
     for (const std::string_view known : key.names) {
       if (!known.empty() && known == lower) return &key;
@@ -225,7 +224,7 @@ void ReadOnly(const Entry& entry, Block&) {
 }
 template <auto kMember, class Block>
 void ReadDuration(const Entry& entry, Block& block) {
-  if (const auto duration = entry.Duration(LowerCase(entry.key))) block.*kMember = *duration;
+  if (const auto duration = entry.Duration(base::Lower(entry.key))) block.*kMember = *duration;
 }
 template <auto kMember, class Block>
 void ReadListen(const Entry& entry, Block& block) {

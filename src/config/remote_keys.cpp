@@ -6,6 +6,7 @@
 #include "auth/nkey.h"
 #include "base/go_text.h"
 #include "base/leaf_remote.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/leaf_rules.h"
@@ -125,7 +126,7 @@ void ReadProxyTls(const Entry& entry, Remote& remote) {
   const Map* map = entry.Block();
   if (map == nullptr) return;
   for (const Map::Entry& key : map->entries()) {
-    if (std::ranges::count(kForPorts, LowerCase(key.key)) == 0) continue;
+    if (std::ranges::count(kForPorts, base::Lower(key.key)) == 0) continue;
     return entry.reading.problems.Error(key.value.where,
                                         base::GoQuote(key.key) + " is not supported for proxy TLS");
   }

@@ -1,4 +1,5 @@
 // The keys of the top level.
+#include "base/text.h"
 #include "config/config.h"
 #include "config/gateway_rules.h"
 #include "config/keys.h"
@@ -30,7 +31,7 @@ void InvertedSwitch(const Entry& entry, Config& config) {
 template <nanoseconds Options::*kMember>
 void DurationOption(const Entry& entry, Config& config) {
   static const Options defaults;
-  const std::optional<nanoseconds> duration = entry.Duration(LowerCase(entry.key));
+  const std::optional<nanoseconds> duration = entry.Duration(base::Lower(entry.key));
   if (duration) config.options.*kMember = duration->count() == 0 ? defaults.*kMember : *duration;
 }
 

@@ -6,6 +6,7 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "subject/account.h"
 
@@ -172,7 +173,7 @@ void ReadTags(const Entry& entry, Config& config) {
     const size_t first = tag.find_first_not_of(" \t\n\r");
     if (first == tag.npos) continue;
     const size_t last = tag.find_last_not_of(" \t\n\r");
-    const std::string lower = LowerCase(tag.substr(first, last - first + 1));
+    const std::string lower = base::Lower(tag.substr(first, last - first + 1));
     if (std::find(out.begin(), out.end(), lower) == out.end()) out.push_back(lower);
   }
 }

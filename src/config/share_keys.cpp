@@ -3,6 +3,7 @@
 
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/account_reading.h"
 #include "config/config.h"
 #include "config/keys.h"
@@ -55,7 +56,7 @@ void ReadResponseType(const Entry& entry, ExportItem& item) {
   if (type == nullptr) {
     return entry.Error("Expected response type to be string, got " + TypeOf(entry));
   }
-  const std::string lower = LowerCase(*type);
+  const std::string lower = base::Lower(*type);
   if (lower == "single" || lower == "singleton") {
     item.out.response = ExportOptions::Response::kSingleton;
   } else if (lower == "stream") {
@@ -91,7 +92,7 @@ std::optional<int64_t> LatencySampling(const Value& value, Problems& problems) {
   if (const int64_t* number = value.As<int64_t>()) {
     per_cent = *number;
   } else if (const std::string* text = value.As<std::string>()) {
-    if (LowerCase(*text) == "headers") return 0;
+    if (base::Lower(*text) == "headers") return 0;
     const std::string digits = text->ends_with('%') ? text->substr(0, text->size() - 1) : *text;
     per_cent = base::ParseGoInt(digits);
     if (!per_cent) {

@@ -4,6 +4,7 @@
 #include "base/go_parse.h"
 #include "base/go_text.h"
 #include "base/nearest_word.h"
+#include "base/text.h"
 #include "config/keys.h"
 #include "config/reading.h"
 #include "config/show.h"
@@ -60,7 +61,7 @@ template <std::string Tls::*kMember>
 void ReadFileName(const Entry& entry, Tls& tls) {
   const std::string* name = entry.value.As<std::string>();
   if (name == nullptr) {
-    return entry.Error(std::string(kAbout) + "expected '" + LowerCase(entry.key) +
+    return entry.Error(std::string(kAbout) + "expected '" + base::Lower(entry.key) +
                        "' to be filename");
   }
   tls.*kMember = *name;
@@ -69,7 +70,7 @@ void ReadFileName(const Entry& entry, Tls& tls) {
 std::optional<bool> Truth(const Entry& entry) {
   const bool* truth = entry.value.As<bool>();
   if (truth != nullptr) return *truth;
-  entry.Error(std::string(kAbout) + "expected '" + LowerCase(entry.key) + "' to be a boolean");
+  entry.Error(std::string(kAbout) + "expected '" + base::Lower(entry.key) + "' to be a boolean");
   return std::nullopt;
 }
 
@@ -83,7 +84,7 @@ void ReadVerify(const Entry& entry, Tls& tls) {
   if (const bool* on = entry.value.As<bool>()) {
     // The other two keys imply it, wherever they stand in the block.
     tls.verify = *on || tls.verify_and_map || tls.check_known_urls;
-  } else if (text != nullptr && LowerCase(*text) == "optional") {
+  } else if (text != nullptr && base::Lower(*text) == "optional") {
     tls.verify_optional = true;
   } else {
     entry.Error(std::string(kAbout) + "expected 'verify' to be a boolean or 'optional'");
@@ -160,7 +161,7 @@ void ReadPinnedCerts(const Entry& entry, Tls& tls) {
     const Entry one{entry.key, element, entry.reading};
     const std::string* text = one.String();
     if (text == nullptr) continue;
-    const std::string lower = LowerCase(*text);
+    const std::string lower = base::Lower(*text);
     if (lower.size() != 64 || lower.find_first_not_of("0123456789abcdef") != lower.npos) {
       one.Error(std::string(kAbout)
                     .append("'pinned_certs' key ")
@@ -178,7 +179,7 @@ void ReadCertStore(const Entry& entry, Tls& tls) {
   if (store == nullptr || store->empty()) {
     return entry.Error("expected 'cert_store' to be a valid non-empty string");
   }
-  const std::string lower = LowerCase(*store);
+  const std::string lower = base::Lower(*store);
   if (lower != "windowscurrentuser" && lower != "windowslocalmachine") {
     return entry.Error("cert store type not implemented");
   }
@@ -212,7 +213,7 @@ void ReadHandshakeFirst(const Entry& entry, Tls& tls) {
     return entry.Error("field " + GoQuote(entry.key) + " should be a boolean or a string, got " +
                        std::string(entry.value.type_name()));
   }
-  const std::string lower = LowerCase(*text);
+  const std::string lower = base::Lower(*text);
   tls.handshake_first = lower != "false" && lower != "off";
   if (lower == "true" || lower == "on" || !tls.handshake_first) return;
   if (lower == "auto" || lower == "auto_fallback") {

@@ -2,6 +2,7 @@
 #include "auth/nkey.h"
 #include "base/go_parse.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/keys.h"
 #include "config/reading.h"
@@ -65,7 +66,7 @@ void ReadOcspPeer(const Entry& entry, Tls& tls) {
   }
   for (const Map::Entry& pair : map->entries()) {
     const Entry one{pair.key, pair.value, entry.reading};
-    const std::string key = LowerCase(pair.key);
+    const std::string key = base::Lower(pair.key);
     bool* const on = key == "verify"                      ? &peer.verify
                      : key == "warn_only"                 ? &peer.warn_only
                      : key == "unknown_is_good"           ? &peer.unknown_is_good
@@ -109,7 +110,7 @@ void ReadOcsp(const Entry& entry, Config& config) {
     if (pair.key == "mode") {
       const std::string* mode = one.String();
       if (mode == nullptr) continue;
-      const std::string lower = LowerCase(*mode);
+      const std::string lower = base::Lower(*mode);
       if (lower != "always" && lower != "must" && lower != "never" && lower != "auto") {
         one.Error(about + "ocsp mode string");
       }
@@ -142,14 +143,14 @@ void ReadOcspCache(const Entry& entry, Config& config) {
   }
   for (const Map::Entry& pair : map->entries()) {
     const Entry one{pair.key, pair.value, entry.reading};
-    const std::string key = LowerCase(pair.key);
+    const std::string key = base::Lower(pair.key);
     const std::string* text = pair.value.As<std::string>();
     if (key == "save_interval" || (key == "local_store" && text != nullptr)) {
       nanoseconds unused{0};
       if (key == "save_interval") ReadOcspSeconds(one, about + "conversion error: ", unused);
       config.ocsp_store_needs.push_back({pair.value.where, pair.key, "an OCSP cache on disk"});
     } else if (key == "type" && text != nullptr) {
-      const std::string lower = LowerCase(*text);
+      const std::string lower = base::Lower(*text);
       if (lower != "none" && lower != "local") one.Error(about + "unknown type [" + *text + "]");
       cache.enabled = lower == "local";
     } else if (key == "preserve_revoked" && pair.value.As<bool>() != nullptr) {

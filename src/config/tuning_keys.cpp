@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/cpu_list.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "subject/filter.h"
 
@@ -32,7 +33,7 @@ std::string UnusableCpus(std::span<const int> cpus, std::span<const int> usable)
 std::string WrongShardCount(const Options& options) {
   const size_t count = options.tuning.shard_cpus.size();
   const size_t most = OpenShardsMax(options);
-  const std::string names = "names " + std::to_string(count) + (count == 1 ? " CPU" : " CPUs");
+  const std::string names = "names " + base::Counted(count, "CPU");
   if (count > most) return names + ", but at most " + std::to_string(most) + " shards can run";
   if (count == 0 || options.shards == 0 || static_cast<size_t>(options.shards) == count) return {};
   return names + ", but shards is " + std::to_string(options.shards) + ": leave shards out";
@@ -103,7 +104,7 @@ void CheckTuning(const Map& values, Reading& reading) {
   if (options.tuning == TuningOptions{}) return;
   for (const TuningFault& fault : TuningFaults(options, reading.environment.UsableCpus())) {
     for (const Map::Entry& pair : values.entries()) {
-      if (LowerCase(pair.key) != base::TuningName(fault.key)) continue;
+      if (base::Lower(pair.key) != base::TuningName(fault.key)) continue;
       reading.problems.Error(pair.value.where, fault.text);
     }
   }

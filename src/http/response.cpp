@@ -2,6 +2,8 @@
 
 #include <ctime>
 
+#include <absl/strings/str_format.h>
+
 namespace martlet::http {
 std::string_view Reason(int status) {
   switch (status) {
@@ -43,13 +45,11 @@ std::string Date(int64_t unix_seconds) {
 Response NotFound() { return {.status = 404, .no_sniff = true, .body = "404 page not found\n"}; }
 
 Response RedirectTo(std::string_view target) {
-  constexpr char kDigits[] = "0123456789abcdef";
   Response response{.status = 307, .type = kHtmlType, .body = "<a href=\""};
   for (const char c : target) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= 0x80) {
-      const char escape[] = {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-      response.location.append(escape, sizeof escape);
+      absl::StrAppendFormat(&response.location, "%%%02x", byte);
     } else {
       response.location += c;
     }

@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include <absl/strings/ascii.h>
+
 #include "base/ascii.h"
 
 namespace martlet::metrics {
-namespace {
-
-char LowerLetter(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
-
-}  // namespace
 
 Search::Search(std::string_view text) {
   while (!(text = base::Trim(text, " ")).empty()) {
@@ -23,7 +20,7 @@ Search::Search(std::string_view text) {
     text.remove_prefix(part.size());
     Word word = {.is_whole = part.size() > 2 && part.front() == '"' && part.back() == '"'};
     word.lower = word.is_whole ? part.substr(1, part.size() - 2) : part;
-    std::ranges::transform(word.lower, word.lower.begin(), &LowerLetter);
+    absl::AsciiStrToLower(&word.lower);
     words_.push_back(std::move(word));
   }
 }
@@ -31,7 +28,7 @@ Search::Search(std::string_view text) {
 bool Search::Word::IsIn(std::initializer_list<std::string_view> fields) const {
   return std::ranges::any_of(fields, [this](std::string_view field) {
     return is_whole ? base::EqualNoCase(field, lower)
-                    : !std::ranges::search(field, lower, {}, &LowerLetter).empty();
+                    : !std::ranges::search(field, lower, {}, &absl::ascii_tolower).empty();
   });
 }
 

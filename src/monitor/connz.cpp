@@ -6,6 +6,7 @@
 
 #include "base/go_text.h"
 #include "base/net_address.h"
+#include "base/text.h"
 #include "json/writer.h"
 #include "monitor/go_values.h"
 #include "monitor/pages.h"
@@ -47,7 +48,7 @@ void ReadState(Query& query, ConnzQuery& out) {
     out.closed = number == 1 || number == 2;
     return;
   }
-  const std::string state = Lower(query.Text("state"));
+  const std::string state = base::Lower(query.Text("state"));
   if (state.empty() || state == "open") return;
   out.closed = true;
   out.open = state != "closed";
@@ -176,8 +177,8 @@ void WriteProxy(std::string_view key, json::Writer& json) {
 }
 
 void ReadSubs(Query& query, bool& subs, bool& detail) {
-  detail =
-      query.is_json() ? query.Bool("subscriptions_detail") : Lower(query.Text("subs")) == "detail";
+  detail = query.is_json() ? query.Bool("subscriptions_detail")
+                           : base::Lower(query.Text("subs")) == "detail";
   subs = !detail && query.Bool({"subs", "subscriptions"});
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/go_text.h"
+#include "base/text.h"
 #include "http/escape.h"
 #include "metrics/search.h"
 
@@ -25,14 +26,6 @@ const std::string_view* ReadDecimal(std::string_view digits, T& out) {
 }
 
 }  // namespace
-
-std::string Lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c + 32);
-  }
-  return lower;
-}
 
 Query::Query(std::string_view text) {
   while (!text.empty()) {
@@ -59,7 +52,7 @@ Query Query::OfJson(std::string_view text) {
   const auto kind = json::ReadObject(text, [&](std::string_view name, const json::Value& value) {
     if (value.kind == json::Kind::kNull) return;
     const std::string_view as_bool = value.boolean ? "true" : "false";
-    query.options_.push_back({Lower(name),
+    query.options_.push_back({base::Lower(name),
                               std::string(value.kind == json::Kind::kBool ? as_bool : value.text),
                               value.kind});
   });

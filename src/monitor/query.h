@@ -10,9 +10,6 @@
 
 namespace martlet::monitor {
 
-/// Converts ASCII letters to lower case.
-std::string Lower(std::string_view text);
-
 /// An option whose name may differ between a URL and JSON. JSON may use either.
 struct OptionName {
   // NOLINTNEXTLINE(google-explicit-constructor)

@@ -5,6 +5,7 @@
 
 #include <absl/strings/escaping.h>
 
+#include "base/text.h"
 #include "json/reader.h"
 #include "json/writer.h"
 #include "mqtt/stream_api.h"
@@ -17,15 +18,11 @@ namespace {
 constexpr std::string_view kLogMarker = "$log_";
 constexpr int64_t kRecordTimeMax = INT64_MAX / 4;
 
-std::string ToBase64(std::string_view bytes) {
-  return absl::Base64Escape({bytes.data(), bytes.size()});
-}
-
 void WriteWill(const Will& will, json::Writer& json) {
   json.BeginObject();
   json.Member("subject", will.subject);
-  json.OptionalMember("properties", ToBase64(will.properties));
-  json.OptionalMember("payload", ToBase64(will.payload));
+  json.OptionalMember("properties", base::Base64(will.properties));
+  json.OptionalMember("payload", base::Base64(will.payload));
   json.OptionalMember("qos", will.qos);
   json.OptionalMember("retain", will.retain);
   json.OptionalMember("delay", will.delay_s);

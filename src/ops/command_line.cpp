@@ -1,12 +1,12 @@
 #include "ops/command_line.h"
 
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <utility>
 
 #include "base/go_text.h"
 #include "base/nearest_word.h"
+#include "base/text.h"
 #include "ops/cluster_flags.h"
 #include "ops/flags.h"
 
@@ -197,9 +197,7 @@ ExitNow Mistake(const std::string& error, std::string_view unknown) {
 
 // `help` and `version` in any case, as words.
 ExitNow FollowWord(std::string_view word) {
-  std::string lower(word);
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const std::string lower = base::Lower(word);
   if (lower == "version") return {.out = VersionText()};
   if (lower == "help") return {.out = UsageText()};
   return Refuse("unrecognized command: " + base::GoQuote(word));

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include <absl/strings/str_format.h>
+
 #include "s2/crc32c.h"
 #include "s2/framing.h"
 
@@ -25,11 +27,6 @@ size_t LoadLittleEndian(const uint8_t* from, size_t bytes) {
   size_t value = 0;
   for (size_t i = 0; i < bytes; ++i) value |= size_t{from[i]} << (8 * i);
   return value;
-}
-
-std::string Hex(uint8_t byte) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  return {'0', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
 }
 
 absl::Status Error(const std::string& text) { return absl::InvalidArgumentError("S2: " + text); }
@@ -113,7 +110,7 @@ absl::Status Reader::ReadHeader(std::string_view& bytes) {
 absl::Status Reader::BeginChunk(uint8_t type, size_t body_bytes) {
   if (!identified_ && type != kIdentifier) return Error("the stream has no identifier");
   if (type >= kFirstReserved && type < kFirstSkippable) {
-    return Error("a chunk has the reserved type " + Hex(type));
+    return Error(absl::StrFormat("a chunk has the reserved type 0x%02x", type));
   }
   if (type == kIdentifier && body_bytes != kS2Magic.size()) {
     return Error("a stream identifier has " + std::to_string(body_bytes) + " bytes");

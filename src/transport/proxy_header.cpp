@@ -6,7 +6,8 @@
 #include <netinet/in.h>
 #include <vector>
 
-#include "base/ascii.h"
+#include <absl/strings/str_format.h>
+
 #include "base/go_text.h"
 
 namespace martlet::transport {
@@ -90,11 +91,6 @@ Result ReadText(std::string_view in) {
   return ProxyHeader{.bytes = end + 2, .source = ProxiedAddress{*source, port}};
 }
 
-std::string HexOf(unsigned char byte) {
-  const std::array<unsigned char, 1> one = {byte};
-  return "0x" + base::Hexadecimal(one);
-}
-
 Result ReadBinary(std::string_view in) {
   constexpr size_t kFixedBytes = 16;
   const size_t known = std::min(in.size(), kSignature.size());
@@ -111,14 +107,14 @@ Result ReadBinary(std::string_view in) {
   const unsigned char family = byte(13) & 0xf0;
   const size_t address_bytes = number(14);
   ProxyHeader header = {.bytes = kFixedBytes + address_bytes, .source = std::nullopt};
-  if (version != 0x20) return InvalidHeader("invalid version " + HexOf(version));
+  if (version != 0x20) return InvalidHeader(absl::StrFormat("invalid version 0x%02x", version));
   if (command == 0) return header;  // the balancer itself, to see whether we live
-  if (command != 1) return "unknown PROXY protocol command: " + HexOf(command);
+  if (command != 1) return absl::StrFormat("unknown PROXY protocol command: 0x%02x", command);
   const std::string unsupported = "unsupported PROXY protocol feature: ";
   if ((byte(13) & 0x0f) != 1) return unsupported + "only STREAM protocol supported";
   if (family == 0) return header;
   if (family != 0x10 && family != 0x20) {
-    return unsupported + "unsupported address family " + HexOf(family);
+    return unsupported + absl::StrFormat("unsupported address family 0x%02x", family);
   }
   // Source and destination, then their ports.
   const bool four = family == 0x10;

@@ -6,11 +6,11 @@
 #include <optional>
 #include <utility>
 
-#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include "base/ascii.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "base/url.h"
 #include "http/response.h"
 
@@ -45,15 +45,6 @@ bool HasWord(const Request& request, std::string_view name, std::string_view wor
   return false;
 }
 
-std::string Base64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  const int size = ::EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                     reinterpret_cast<const unsigned char*>(bytes.data()),
-                                     static_cast<int>(bytes.size()));
-  text.resize(static_cast<size_t>(size));
-  return text;
-}
-
 // 16 bytes are 22 letters and two marks.
 bool IsKey(std::string_view key) {
   constexpr size_t kLetters = 22;
@@ -71,15 +62,10 @@ struct Origin {
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
-std::string LowerCase(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  return text;
-}
-
 Origin OriginOf(std::string scheme, const base::Url& url) {
   std::string port = url.port();
   if (port.empty()) port = scheme == "https" ? "443" : "80";
-  return {std::move(scheme), LowerCase(url.hostname()), std::move(port)};
+  return {std::move(scheme), base::Lower(url.hostname()), std::move(port)};
 }
 
 std::string InvalidUri(std::string_view text) {
@@ -208,7 +194,7 @@ std::string AnswerToKey(std::string_view key) {
   const std::string text = std::string(key) + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
   ::SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  return Base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
+  return base::Base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 std::string CheckOrigin(std::string_view origin) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/cpu_list.h"
+#include "base/text.h"
 #include "config/tuning_keys.h"
 #include "host/cpu_plan.h"
 #include "subject/filter.h"
@@ -38,10 +39,9 @@ SteeringChoice SteeringOn(const Card& card, unsigned shards, bool polls) {
   if (card.rfs) return {.why = "RFS makes the packets of " + card.name + " follow their shard"};
   if (card.rps) return {.by = shard::SteerBy::kCpu};
   if (card.queues >= shards) return {.by = polls ? shard::SteerBy::kQueue : shard::SteerBy::kCpu};
-  return {.why = card.name + " has " + std::to_string(card.queues) +
-                 (card.queues == 1 ? " queue" : " queues") + " for " + std::to_string(shards) +
-                 " shards and no RPS: ethtool -L " + card.name + " combined " +
-                 std::to_string(shards)};
+  return {.why = card.name + " has " + base::Counted(card.queues, "queue") + " for " +
+                 std::to_string(shards) + " shards and no RPS: ethtool -L " + card.name +
+                 " combined " + std::to_string(shards)};
 }
 
 }  // namespace

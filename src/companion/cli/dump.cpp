@@ -8,31 +8,12 @@
 #include <vector>
 
 #include "base/go_text.h"
+#include "base/text.h"
 #include "base/unique_fd.h"
 #include "companion/cli/log.h"
 #include "json/writer.h"
 
 namespace martlet::cli {
-namespace {
-
-std::string Base64(std::string_view bytes) {
-  constexpr std::string_view kLetters =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view three = bytes.substr(at, 3);
-    uint32_t bits = 0;
-    for (size_t i = 0; i < 3; ++i) {
-      bits = bits << 8 | (i < three.size() ? static_cast<uint8_t>(three[i]) : 0U);
-    }
-    for (size_t i = 0; i < 4; ++i) {
-      out += i > three.size() ? '=' : kLetters[bits >> (18 - 6 * i) & 63];
-    }
-  }
-  return out;
-}
-
-}  // namespace
 
 std::string MessageJson(const Received& message) {
   std::string text;
@@ -55,7 +36,7 @@ std::string MessageJson(const Received& message) {
     }
     json.EndObject();
   }
-  json.Member("Data", Base64(message.payload));
+  json.Member("Data", base::Base64(message.payload));
   json.Key("Sub");
   json.Null();
   json.EndObject();

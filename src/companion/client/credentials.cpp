@@ -8,7 +8,6 @@
 #include <vector>
 
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 
 #include "auth/nkey.h"
 #include "base/check.h"
@@ -95,18 +94,6 @@ absl::StatusOr<auth::Nkey> UserSeed(const std::string& path, std::string_view te
   return *seed;
 }
 
-std::string Base64Url(std::string_view bytes) {
-  std::string out(4 * ((bytes.size() + 2) / 3) + 1, '\0');  // and a zero behind it
-  const int size = ::EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()),
-                                     reinterpret_cast<const unsigned char*>(bytes.data()),
-                                     static_cast<int>(bytes.size()));
-  out.resize(static_cast<size_t>(size));
-  while (out.ends_with('=')) out.pop_back();
-  std::replace(out.begin(), out.end(), '+', '-');
-  std::replace(out.begin(), out.end(), '/', '_');
-  return out;
-}
-
 std::string_view View(const auto& bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
@@ -143,7 +130,7 @@ std::string Credentials::Sign(std::string_view nonce) const {
   auth::Nkey seed{.kind = auth::NkeyKind::kUser, .bytes = {}};
   CHECK(seed_.size() == seed.bytes.size());
   std::copy(seed_.begin(), seed_.end(), seed.bytes.begin());
-  return Base64Url(View(auth::Sign(seed, nonce)));
+  return auth::SignNonce(seed, nonce);
 }
 
 }  // namespace martlet::client

@@ -21,6 +21,7 @@
 
 #include "base/cpu_mask.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "companion/compare/shown_command.h"
 
 namespace martlet::compare {
@@ -153,14 +154,8 @@ ChildPlan PlanChild(const StartOptions& options, const Command& command) {
   ::_exit(127);
 }
 
-std::string Lower(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-  return text;
-}
-
 bool PortWasTaken(const ServerProcess& process) {
-  return Lower(process.OutputTail()).find("address already in use") != std::string::npos;
+  return base::Lower(process.OutputTail()).find("address already in use") != std::string::npos;
 }
 
 }  // namespace

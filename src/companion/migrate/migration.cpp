@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "companion/migrate/link_probe.h"
 #include "companion/migrate/planner.h"
 #include "companion/migrate/positions.h"
@@ -150,9 +151,9 @@ absl::Status Migration::Converge(Writers writers, std::vector<Check>& checks) {
                                 (slowest->problem.empty() ? "" : ": " + slowest->problem);
     const bool has_advanced = std::exchange(before, position) != position;
     if (has_advanced) advanced_ns = Now();
-    Progress(std::to_string(checks.size() - open) + " of " + Counted(checks.size(), "stream") +
-                 " done, lag " + std::to_string(lag) + ", unverified " +
-                 std::to_string(unverified) + "; " + waiting,
+    Progress(std::to_string(checks.size() - open) + " of " +
+                 base::Counted(checks.size(), "stream") + " done, lag " + std::to_string(lag) +
+                 ", unverified " + std::to_string(unverified) + "; " + waiting,
              advanced_ns > progress_ns_);
     // Writers must not wait for what cannot heal; a change of leader only looks so for a moment.
     const uint64_t wait_ns = writers == Writers::kPaused && slowest->needs_new_copy()
@@ -164,8 +165,9 @@ absl::Status Migration::Converge(Writers writers, std::vector<Check>& checks) {
       saved_ns = Now();
     }
     if (is_stuck) {
-      return absl::FailedPreconditionError(Counted(open, "stream") + " made no progress for " +
-                                           Lasting(wait_ns) + "; " + waiting);
+      return absl::FailedPreconditionError(base::Counted(open, "stream") +
+                                           " made no progress for " + Lasting(wait_ns) + "; " +
+                                           waiting);
     }
     if (absl::Status slept = target_.Sleep(has_advanced ? 0 : kPollNs); !slept.ok()) return slept;
   }
@@ -207,10 +209,10 @@ absl::StatusOr<Outcome> Migration::CatchUp() {
   for (const Item& item : planner_.items()) {
     if (item.plan.action == Action::kSnapshot) bytes += item.stream.state.bytes;
   }
-  options_.print("mirrored and verified: " + Counted(checks.size(), "stream"));
+  options_.print("mirrored and verified: " + base::Counted(checks.size(), "stream"));
   if (const size_t later = ChecksOf(false).size(); later > 0) {
-    options_.print("to copy in the pause: " + Counted(later, "stream") + ", " +
-                   Counted(bytes, "byte"));
+    options_.print("to copy in the pause: " + base::Counted(later, "stream") + ", " +
+                   base::Counted(bytes, "byte"));
   }
   if (!link.ok()) options_.print("warning: " + std::string(link.message()) + kOpenLinkAdvice);
   options_.print(
@@ -241,7 +243,8 @@ absl::Status Migration::TakeSnapshots() {
     uint64_t sent = 0;
     const absl::Status status = Transfer(
         source_, target_, *stream, RestoreConfig(*stream, options_.copies), [&](uint64_t bytes) {
-          Progress("snapshot of " + stream->name + ": " + Counted(sent += bytes, "byte"), true);
+          Progress("snapshot of " + stream->name + ": " + base::Counted(sent += bytes, "byte"),
+                   true);
         });
     if (!status.ok()) return status;
   }
@@ -345,8 +348,8 @@ absl::StatusOr<Outcome> Migration::Promote() {
   }
   for (const std::string& note : placed.notes) options_.print(note);
   for (const std::string& warning : placed.warnings) options_.print("warning: " + warning);
-  options_.print("promoted: " + Counted(updates.size(), "stream") + ", " +
-                 Counted(placed.consumers, "consumer"));
+  options_.print("promoted: " + base::Counted(updates.size(), "stream") + ", " +
+                 base::Counted(placed.consumers, "consumer"));
   if (absl::Status planned = planner_.Plan(); !planned.ok()) return planned;
   if (planner_.ReportMoved()) return Outcome::kSourceMoved;
   for (const Item& item : planner_.items()) {
@@ -369,7 +372,8 @@ absl::Status Migration::DeleteSource() {
   for (const Item& item : planner_.items())
     deletes.push_back({"STREAM.DELETE." + item.stream.name});
   absl::Status status = PerformAll(source_, deletes, kStreamNotFound);
-  if (status.ok()) options_.print("deleted on the source: " + Counted(deletes.size(), "stream"));
+  if (status.ok())
+    options_.print("deleted on the source: " + base::Counted(deletes.size(), "stream"));
   return status;
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "companion/migrate/survey.h"
 #include "jetstream/deadline.h"
 #include "subject/cluster_scope.h"
@@ -16,10 +17,6 @@ bool Lists(const std::vector<std::string>& sorted, const std::string& name) {
 }
 
 }  // namespace
-
-std::string Counted(uint64_t count, std::string_view noun) {
-  return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
-}
 
 absl::Status Planner::FindLinkApi() {
   const Answer source = source_.AskAll({{"INFO"}}, 1).front();
@@ -259,9 +256,10 @@ absl::Status Planner::ShowPlan() {
       } else if (plan.action == Action::kContinueMirror) {
         how += ", verified up to sequence " + std::to_string(plan.marker.verified);
       }
-      options_.print(stream.name + ": " + how + "; " + Counted(stream.state.messages, "message") +
-                     ", " + Counted(stream.state.bytes, "byte") + ", " +
-                     Counted(stream.consumers.size(), "consumer"));
+      options_.print(stream.name + ": " + how + "; " +
+                     base::Counted(stream.state.messages, "message") + ", " +
+                     base::Counted(stream.state.bytes, "byte") + ", " +
+                     base::Counted(stream.consumers.size(), "consumer"));
     }
     for (const std::string& note : plan.notes) options_.print(stream.name + ": note: " + note);
   }
@@ -275,7 +273,7 @@ absl::Status Planner::ShowPlan() {
   }
   if (is_first && !options_.promotes) WarnOfReplicas();
   if (refused == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(Counted(refused, "stream") +
+  return absl::FailedPreconditionError(base::Counted(refused, "stream") +
                                        " refused; --skip NAME leaves one out");
 }
 

@@ -72,7 +72,4 @@ class Planner {
   uint64_t surveyed_ns_ = 0;
 };
 
-/// "1 stream", "2 streams".
-std::string Counted(uint64_t count, std::string_view noun);
-
 }  // namespace martlet::migrate

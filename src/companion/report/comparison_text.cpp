@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/text.h"
 #include "companion/report/comparison.h"
 #include "companion/report/number.h"
 #include "companion/report/style.h"
@@ -67,8 +68,8 @@ void AppendFigure(const Comparison& comparison, const ComparedFigure& figure,
 
 void AppendScenario(const Comparison& comparison, const ComparedScenario& scenario,
                     const Style& style, std::string& out) {
-  out += "\n" + style.Bold(Printable(scenario.name)) + ", " + std::to_string(scenario.rounds) +
-         (scenario.rounds == 1 ? " round" : " rounds");
+  out +=
+      "\n" + style.Bold(Printable(scenario.name)) + ", " + base::Counted(scenario.rounds, "round");
   if (scenario.repeated != 0) out += ", " + std::to_string(scenario.repeated) + " repeated";
   out += "\n";
   const Columns columns = Measure(comparison, scenario);

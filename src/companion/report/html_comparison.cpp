@@ -1,6 +1,7 @@
 // A comparison on the page.
 #include <algorithm>
 
+#include "base/text.h"
 #include "companion/report/html_parts.h"
 #include "companion/report/markup.h"
 #include "companion/report/number.h"
@@ -125,11 +126,9 @@ std::vector<LatencyLine> LinesOf(const Comparison& comparison, const ComparedSce
 
 std::string ScenarioHtml(const Comparison& comparison, const ComparedScenario& scenario,
                          const std::string& id) {
-  std::string rounds = std::to_string(scenario.rounds) +
-                       (scenario.rounds == 1 ? " round" : " rounds") + " with each server";
+  std::string rounds = base::Counted(scenario.rounds, "round") + " with each server";
   if (scenario.repeated != 0) {
-    rounds += ", " + std::to_string(scenario.repeated) +
-              (scenario.repeated == 1 ? " disturbed run" : " disturbed runs") + " repeated";
+    rounds += ", " + base::Counted(scenario.repeated, "disturbed run") + " repeated";
   }
   const std::vector<LatencyLine> lines = LinesOf(comparison, scenario);
   std::vector<std::string> heads;

@@ -1,6 +1,7 @@
 // The table of servers on several numbers of cores, for terminals and in Markdown.
 #include <absl/strings/str_join.h>
 
+#include "base/text.h"
 #include "companion/report/markdown.h"
 #include "companion/report/scaling.h"
 
@@ -43,9 +44,7 @@ std::vector<std::string> PointCells(const ScalingStep& step, const ScaledServer&
 
 }  // namespace
 
-std::string CoresText(unsigned cores) {
-  return std::to_string(cores) + (cores == 1 ? " core" : " cores");
-}
+std::string CoresText(unsigned cores) { return base::Counted(cores, "core"); }
 
 TextRows ScalingRows(const Scaling& scaling) {
   TextRows rows = {{"Cores", "Server", "Shards", "Rate", "Speed-up", "CPU/message", "Busy",
@@ -75,8 +74,7 @@ std::vector<std::string> ScalingErrors(const Scaling& scaling) {
 std::string ScalingText(const Scaling& scaling, bool colour) {
   const Style style(colour);
   const std::string heading = Printable(scaling.scenario) + " for each core, medians of " +
-                              std::to_string(scaling.rounds) +
-                              (scaling.rounds == 1 ? " round" : " rounds");
+                              base::Counted(scaling.rounds, "round");
   return style.Bold(heading) + "\n" + AlignedTable(ScalingRows(scaling), style) + "\n" +
          style.Dim(kScalingLegend) + "\n" +
          RemarksText(ScalingErrors(scaling), scaling.warnings, scaling.notes, style);

@@ -1,6 +1,7 @@
 // The tables of a sweep, for terminals and in Markdown.
 #include <algorithm>
 
+#include "base/text.h"
 #include "companion/report/axis.h"
 #include "companion/report/markdown.h"
 #include "companion/report/style.h"
@@ -95,10 +96,9 @@ std::vector<std::string> SweepErrors(const Sweep& sweep) {
 
 std::string SweepText(const Sweep& sweep, bool colour) {
   const Style style(colour);
-  std::string out =
-      style.Bold(Printable(sweep.scenario) + ", medians of " + std::to_string(sweep.rounds) +
-                 (sweep.rounds == 1 ? " round" : " rounds")) +
-      "\n";
+  std::string out = style.Bold(Printable(sweep.scenario) + ", medians of " +
+                               base::Counted(sweep.rounds, "round")) +
+                    "\n";
   out += AlignedTable(SweepStepRows(sweep), style) + "\n";
   out += AlignedTable(SweepHighestRows(sweep), style) + "\n";
   return out + RemarksText(SweepErrors(sweep), sweep.warnings, sweep.notes, style);

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "base/text.h"
 #include "companion/report/ladder.h"
 #include "companion/report/number.h"
 #include "companion/report/style.h"
@@ -118,7 +119,7 @@ void AppendServerUse(const load::Result& result, const Style& style, std::string
   const double involuntary = static_cast<double>(use.involuntary_switches);
   AppendFact("context switches",
              Decimal(voluntary, 0) + " voluntary, " + Decimal(involuntary, 0) + " involuntary, " +
-                 std::to_string(use.threads) + (use.threads == 1 ? " thread" : " threads"),
+                 base::Counted(use.threads, "thread"),
              style, out);
 }
 

@@ -1,6 +1,6 @@
 #include "control/monitoring/answer_encoding.h"
 
-#include "monitor/query.h"
+#include "base/text.h"
 #include "s2/framing.h"
 #include "s2/writer.h"
 #include "transport/deflate.h"
@@ -21,7 +21,7 @@ std::string SnappyStream(std::string& body) {
 
 std::string EncodeAnswer(std::string_view accepted, std::string& body) {
   if (accepted.empty() || body.empty()) return {};
-  const std::string lower = monitor::Lower(accepted);
+  const std::string lower = base::Lower(accepted);
   std::string encoding = "identity";
   if (lower.find("snappy") != lower.npos || lower.find("s2") != lower.npos) {
     encoding = "snappy";

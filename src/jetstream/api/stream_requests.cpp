@@ -3,9 +3,8 @@
 #include <optional>
 #include <span>
 
-#include <absl/strings/escaping.h>
-
 #include "base/go_text.h"
+#include "base/text.h"
 #include "jetstream/api/api.h"
 #include "jetstream/api/capacity_check.h"
 #include "jetstream/api/request_parts.h"
@@ -60,10 +59,6 @@ struct InfoRequest {
     field("subjects_filter", self.subjects_filter);
   }
 };
-
-std::string Base64(std::string_view bytes) {
-  return absl::Base64Escape({bytes.data(), bytes.size()});
-}
 
 // A configuration, or the error. An update without a name is told what a name is.
 std::optional<ApiError> ReadConfig(const ApiRequest& request, StreamRequest& config,
@@ -203,8 +198,8 @@ void WriteMessage(const GetRequest& wanted, const store::StoredMessage& message,
   json.BeginObject();
   json.Member("subject", message.subject);
   json.Member("seq", message.sequence);
-  if (!wanted.no_headers) json.OptionalMember("hdrs", Base64(message.headers));
-  json.OptionalMember("data", Base64(message.body));
+  if (!wanted.no_headers) json.OptionalMember("hdrs", base::Base64(message.headers));
+  json.OptionalMember("data", base::Base64(message.body));
   json.Member("time", std::string_view(base::GoTime(message.time_ns)));
   json.EndObject();
 }

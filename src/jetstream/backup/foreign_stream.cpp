@@ -1,6 +1,7 @@
 #include "jetstream/backup/foreign_stream.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 #include <set>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include "archive/stream_state.h"
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "base/hash.h"
 #include "jetstream/backup/block_import.h"
 
 namespace martlet::jetstream {
@@ -19,14 +21,7 @@ namespace {
 bool HasRightSum(std::string_view name, std::string_view text, std::string_view sum) {
   archive::HighwayHash hash(archive::KeyFromName(name));
   hash.Add(text);
-  uint64_t value = hash.Finish();
-  std::string hex;
-  for (size_t i = 0; i < sizeof value; ++i, value >>= 8U) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    hex += kDigits[value >> 4U & 15U];
-    hex += kDigits[value & 15U];
-  }
-  return sum == hex;
+  return sum == base::Hexadecimal(std::byteswap(hash.Finish()));  // the lowest byte is first
 }
 
 }  // namespace

@@ -6,15 +6,12 @@
 
 #include "auth/nkey.h"
 #include "base/go_text.h"
+#include "base/text.h"
 #include "jetstream/backup/block_import.h"
 #include "jetstream/rfc3339.h"
 
 namespace martlet::jetstream {
 namespace {
-
-std::string Counted(uint64_t count, const std::string& what) {
-  return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
-}
 
 // Names come from users, and reports go to a terminal.
 std::string WithoutControls(std::string_view text) {
@@ -166,8 +163,8 @@ void StoreImport::ImportStream(const Source& source) {
   ++result_.streams;
   result_.consumers += draft.consumers().size();
   result_.messages += draft.state().messages;
-  std::string counts = Counted(draft.state().messages, "message") + ", " +
-                       Counted(draft.consumers().size(), "consumer");
+  std::string counts = base::Counted(draft.state().messages, "message") + ", " +
+                       base::Counted(draft.consumers().size(), "consumer");
   if (const int64_t replicas = draft.config().replicas; replicas > 1) {
     counts += ", " + std::to_string(replicas) + " replicas";
   }
@@ -242,7 +239,7 @@ void StoreImport::ImportMessages(const Source& source, const ForeignStreamFiles&
   for (const std::string& damage : result.damage) Warn(source, damage);
   if (numbers.empty() && !blocks.has_index()) Warn(source, "has no message files");
   if (result.missing > 0) {
-    const std::string counts = "has " + Counted(draft.state().messages, "message") +
+    const std::string counts = "has " + base::Counted(draft.state().messages, "message") +
                                ", but nats-server counted " +
                                std::to_string(draft.state().messages + result.missing);
     if (result.damage.empty()) {
@@ -336,7 +333,7 @@ void StoreImport::ImportConsumers(const Source& source, StreamDraft& draft) {
   const uint64_t unwanted = draft.CountWithoutInterest();
   if (unwanted == 0) return;
   const std::string what =
-      "has " + Counted(unwanted, "message") +
+      "has " + base::Counted(unwanted, "message") +
       " that no stored consumer needs, which its retention policy removes at the first start";
   if (!names.empty()) return Warn(source, what);
   Fail(Line(source, what +

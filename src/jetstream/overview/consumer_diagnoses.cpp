@@ -7,6 +7,7 @@
 
 #include "base/go_text.h"
 #include "base/printable.h"
+#include "base/text.h"
 
 namespace martlet::jetstream {
 namespace {
@@ -19,10 +20,6 @@ std::string PrintableText(std::string_view text) {
   std::string shown;
   base::AppendPrintable(text.substr(0, kBytesMax), shown);
   return text.size() > kBytesMax ? shown + "..." : shown;
-}
-
-std::string Plural(uint64_t count, std::string_view noun) {
-  return std::to_string(count) + " " + std::string(noun) + (count == 1 ? "" : "s");
 }
 
 std::string WholeSeconds(int64_t ns) {
@@ -46,11 +43,12 @@ Diagnosis AboutConsumer(const ConsumerView& consumer, std::string_view kind, std
 
 // The key itself is an application's data, and the monitoring port has no login.
 std::string BehindBlocker(const OrderRow& order) {
-  return Plural(order.largest_held, "message") + " behind sequence " +
+  return base::Counted(order.largest_held, "message") + " behind sequence " +
          std::to_string(order.blocking_sequence) +
          (order.blocking_deliveries == 0
               ? ", which has not been delivered yet."
-              : ", which has been delivered " + Plural(order.blocking_deliveries, "time") + ".");
+              : ", which has been delivered " + base::Counted(order.blocking_deliveries, "time") +
+                    ".");
 }
 
 // It names commands without their arguments, because a name may be unsafe to paste into a shell.
@@ -72,7 +70,7 @@ std::string HowToUnblock(const ConsumerRow& row) {
 Diagnosis FullWindow(const ConsumerView& consumer) {
   const OrderRow& order = *consumer.row.order;
   std::string text = ConsumerTitle(consumer) + " reads no further: its order window is full with " +
-                     Plural(order.held, "held message") + ".";
+                     base::Counted(order.held, "held message") + ".";
   if (order.largest_held > 0) text += " The largest key has " + BehindBlocker(order);
   const bool is_one_key = order.largest_held > order.held / 2 && order.blocking_deliveries > 1;
   return AboutConsumer(
@@ -101,7 +99,7 @@ Diagnosis FailingDeadLetters(const ConsumerView& consumer) {
                      " cannot store its dead letters: " + PrintableText(letters.error) +
                      ". This began at " + base::GoTime(since_ns - since_ns % kSecondNs) + ", " +
                      WholeSeconds(consumer.now_ns - since_ns) + " ago. It keeps " +
-                     Plural(letters.dying, "dying message");
+                     base::Counted(letters.dying, "dying message");
   const std::string limit = "max_ack_pending (" + std::to_string(row.max_ack_pending) + ").";
   text += row.is_at_max_ack_pending() ? ", and has stopped at " + limit
           : row.max_ack_pending > 0   ? ", and goes on until it reaches " + limit
@@ -146,7 +144,7 @@ Diagnosis NoWorkers(const ConsumerView& consumer) {
 Diagnosis AtMaxAckPending(const ConsumerView& consumer) {
   const ConsumerRow& row = consumer.row;
   std::string text = "It delivers no new message: it has reached max_ack_pending with " +
-                     Plural(row.unacknowledged, "unacknowledged message") + ".";
+                     base::Counted(row.unacknowledged, "unacknowledged message") + ".";
   if (row.acked_at_ns != 0) {
     text += " The last acknowledgement was " + WholeSeconds(consumer.now_ns - row.acked_at_ns) +
             " ago.";

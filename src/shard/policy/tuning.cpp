@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "base/text.h"
 #include "shard/policy/batch_policy.h"
 
 namespace martlet::shard {
@@ -23,14 +24,13 @@ const char* Name(Profile profile) {
 
 std::string SharedCpus(unsigned shards, const CpuShare& share) {
   if (share.cpus < shards) {
-    return std::to_string(shards) + " shards share " + std::to_string(share.cpus) +
-           (share.cpus == 1 ? " CPU" : " CPUs");
+    return std::to_string(shards) + " shards share " + base::Counted(share.cpus, "CPU");
   }
   if (share.quota > 0 && share.quota < shards) {
     char quota[32];
     std::snprintf(quota, sizeof quota, "%.3g", share.quota);
-    return "the control group grants " + std::to_string(shards) +
-           (shards == 1 ? " shard" : " shards") + " the time of " + quota + " CPUs";
+    return "the control group grants " + base::Counted(shards, "shard") + " the time of " + quota +
+           " CPUs";
   }
   return "";
 }
