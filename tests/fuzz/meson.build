@@ -1,7 +1,7 @@
 # libFuzzer targets and the replay of their corpora. The replay runs everywhere, and fuzzes a little
 # where libFuzzer is installed. The fuzzers for long runs need clang and -Dfuzzers=true.
 fuzz_targets = [
-  ['account_claims', [resolver_dep, http_dep]],
+  ['account_claims', resolver_dep],
   ['backup', extras_dep],
   ['block_index', store_dep],
   ['certificate_users', auth_dep],
