@@ -43,6 +43,7 @@ if is_variable('martlet_lib')
 endif
 if get_option('pure_tests')
   subdir('fuzz')
+  subdir('mesh_simulator')
 endif
 # It brings its own threads and heap, which a sanitizer cannot follow.
 if sanitizer == 'none' and has_replication

@@ -2,7 +2,6 @@
 subdir('measure')
 subdir('client')
 subdir('load')
-subdir('sim')
 if get_option('companion') or tests_with_asan
   subdir('doctor')
   subdir('tune')

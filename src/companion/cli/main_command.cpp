@@ -45,7 +45,6 @@ void AddVerbs(CLI::App& app, Program& program) {
   AddTuneCommand(app, program);
   AddJetStreamCommand(app, program);
   AddOffloadCommand(app, program);
-  AddSimCommand(app, program);
   // Global flags may stand behind the verb, as with `nats`.
   for (CLI::App* verb : app.get_subcommands({})) verb->fallthrough();
   app.require_subcommand(1);

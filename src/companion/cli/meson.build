@@ -41,7 +41,6 @@ cli_lib = static_library('cli',
   'requests.cpp',
   'rtt_command.cpp',
   'session.cpp',
-  'sim_command.cpp',
   'stream_command.cpp',
   'sub_command.cpp',
   'subprocess.cpp',
@@ -51,5 +50,5 @@ cli_lib = static_library('cli',
   'units.cpp',
   # Each block compiles all of CLI11, so there are only two, and a sanitizer's are not optimized.
   override_options: (tests_with_asan ? ['optimization=0'] : cold_options) + ['unity_size=25'],
-  dependencies: [compare_dep, report_dep, extras_dep, ops_dep, preflight_dep, migrate_dep, redrive_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, extras_dep, ops_dep, preflight_dep, migrate_dep, redrive_dep, rollout_dep, sim_dep, tune_dep, cli11_dep])
+  dependencies: [compare_dep, report_dep, extras_dep, ops_dep, preflight_dep, migrate_dep, redrive_dep, rollout_dep, tune_dep, cli11_dep])
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [compare_dep, report_dep, extras_dep, ops_dep, preflight_dep, migrate_dep, redrive_dep, rollout_dep, tune_dep, cli11_dep])

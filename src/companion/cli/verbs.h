@@ -28,6 +28,5 @@ void AddJetStreamCommand(CLI::App& app, Program& program);
 void AddConfirmCommand(CLI::App& jetstream, Program& program);
 void AddMigrateCommand(CLI::App& jetstream, Program& program);
 void AddOffloadCommand(CLI::App& app, Program& program);
-void AddSimCommand(CLI::App& app, Program& program);
 
 }  // namespace martlet::cli

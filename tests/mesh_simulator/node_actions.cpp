@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/compression.h"
-#include "companion/sim/node.h"
+#include "node.h"
 
 namespace martlet::sim {
 namespace {

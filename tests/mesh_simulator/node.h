@@ -14,10 +14,10 @@
 #include "base/random.h"
 #include "cluster/events.h"
 #include "cluster/mesh.h"
-#include "companion/sim/interest.h"
-#include "companion/sim/network.h"
-#include "companion/sim/options.h"
-#include "companion/sim/time_line.h"
+#include "interest.h"
+#include "network.h"
+#include "options.h"
+#include "time_line.h"
 
 namespace martlet::sim {
 

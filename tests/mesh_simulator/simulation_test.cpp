@@ -6,9 +6,9 @@
 
 #include <gtest/gtest.h>
 
-#include "companion/sim/join.h"
-#include "companion/sim/options.h"
 #include "fresh_seeds.h"
+#include "join.h"
+#include "options.h"
 #include "rounds.h"
 
 namespace martlet::sim {

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "companion/sim/options.h"
+#include "options.h"
 
 namespace martlet::sim {
 

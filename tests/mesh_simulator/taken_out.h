@@ -1,8 +1,8 @@
 // Checks that a server removed from its cluster stays out.
 #pragma once
 
-#include "companion/sim/faults.h"
-#include "companion/sim/node.h"
+#include "faults.h"
+#include "node.h"
 
 namespace martlet::sim {
 

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <utility>
 
-#include "companion/sim/network.h"
-#include "companion/sim/node.h"
 #include "gateway/gateways.h"
+#include "network.h"
+#include "node.h"
 
 namespace martlet::sim {
 

@@ -1,9 +1,9 @@
-#include "companion/sim/join.h"
+#include "join.h"
 
 #include <memory>
 
-#include "companion/sim/checks.h"
-#include "companion/sim/node.h"
+#include "checks.h"
+#include "node.h"
 
 namespace martlet::sim {
 namespace {

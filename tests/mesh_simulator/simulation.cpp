@@ -4,11 +4,11 @@
 #include <memory>
 #include <utility>
 
-#include "companion/sim/checks.h"
-#include "companion/sim/faults.h"
-#include "companion/sim/options.h"
-#include "companion/sim/scenario.h"
-#include "companion/sim/taken_out.h"
+#include "checks.h"
+#include "faults.h"
+#include "options.h"
+#include "scenario.h"
+#include "taken_out.h"
 
 namespace martlet::sim {
 namespace {

@@ -1,8 +1,8 @@
-#include "companion/sim/scenario.h"
+#include "scenario.h"
 
 #include <algorithm>
 
-#include "companion/sim/node.h"
+#include "node.h"
 
 namespace martlet::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "companion/sim/faults.h"
+#include "faults.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "companion/sim/interest.h"
+#include "interest.h"
 
 #include <algorithm>
 #include <string_view>

@@ -1,8 +1,8 @@
 // A simulated server replaces its mesh with one that is imported from it.
 #include <utility>
 
-#include "companion/sim/node.h"
 #include "handover/fields.h"
+#include "node.h"
 
 namespace martlet::sim {
 

@@ -1,9 +1,9 @@
-#include "companion/sim/node.h"
+#include "node.h"
 
 #include <utility>
 
 #include "cluster/compression.h"
-#include "companion/sim/surgery.h"
+#include "surgery.h"
 
 namespace martlet::sim {
 namespace {

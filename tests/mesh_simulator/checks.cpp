@@ -1,4 +1,4 @@
-#include "companion/sim/checks.h"
+#include "checks.h"
 
 #include <algorithm>
 #include <map>

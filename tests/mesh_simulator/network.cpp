@@ -1,4 +1,4 @@
-#include "companion/sim/network.h"
+#include "network.h"
 
 #include <algorithm>
 

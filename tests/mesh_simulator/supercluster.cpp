@@ -1,4 +1,4 @@
-#include "companion/sim/supercluster.h"
+#include "supercluster.h"
 
 #include <algorithm>
 #include <memory>
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/route_url.h"
-#include "companion/sim/gateway_node.h"
+#include "gateway_node.h"
 
 namespace martlet::sim {
 namespace {

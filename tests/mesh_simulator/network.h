@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "companion/sim/time_line.h"
+#include "time_line.h"
 
 namespace martlet::sim {
 

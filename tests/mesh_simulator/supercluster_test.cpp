@@ -1,5 +1,5 @@
 // Clusters that are joined by gateways form from one address, and heal.
-#include "companion/sim/supercluster.h"
+#include "supercluster.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "companion/sim/seeds.h"
+#include "seeds.h"
 
 #include <algorithm>
 #include <charconv>

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "companion/sim/seeds.h"
+#include "seeds.h"
 
 namespace martlet::sim {
 

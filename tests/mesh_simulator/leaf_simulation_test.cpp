@@ -11,10 +11,10 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "companion/sim/time_line.h"
 #include "fresh_seeds.h"
 #include "leaf/remotes/remotes.h"
 #include "rounds.h"
+#include "time_line.h"
 
 namespace martlet::leaf {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "companion/sim/faults.h"
+#include "faults.h"
 
 namespace martlet::sim {
 

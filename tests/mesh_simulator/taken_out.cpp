@@ -1,9 +1,9 @@
-#include "companion/sim/taken_out.h"
+#include "taken_out.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "companion/sim/checks.h"
+#include "checks.h"
 
 namespace martlet::sim {
 namespace {

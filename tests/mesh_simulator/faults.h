@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "companion/sim/node.h"
-#include "companion/sim/scenario.h"
+#include "node.h"
+#include "scenario.h"
 
 namespace martlet::sim {
 

@@ -1,4 +1,4 @@
-#include "companion/sim/gateway_node.h"
+#include "gateway_node.h"
 
 #include <variant>
 
