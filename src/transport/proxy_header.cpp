@@ -1,5 +1,6 @@
 #include "transport/proxy_header.h"
 
+#include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <charconv>
