@@ -132,7 +132,8 @@ def test_which_variables_name_a_proxy(server, server_command):
     realm = Realm()
     with Responder() as proxy, Responder() as responder, Responder(serving(realm)) as web:
         unset = dict.fromkeys(["no_proxy", "NO_PROXY"], "")
-        server(config=realm.config(f'URL("http://LOCALHOST:{web.server_port}/")'), env=unset | {"http_proxy": proxy.url})
+        resolver = f'URL("http://LOCALHOST:{web.server_port}/")'
+        server(config=realm.config(resolver), env=unset | {"http_proxy": proxy.url})
         proxy.responses = responder.responses
         for host, env, asked in [("LOCALHOST", {"all_proxy": proxy.url, "http_proxy": ""}, responder),
                                  ("127.0.0.1", {"http_proxy": proxy.url}, responder),
