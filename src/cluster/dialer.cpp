@@ -336,10 +336,6 @@ void Dialer::ExportAddresses(handover::Writer& out) const {
   }
 }
 
-void Dialer::AssumeAddress(const base::Url& url, const std::string& ip) {
-  if (!IsNumeric(url.hostname()) && !HasAddress(url, ip)) addresses_[url.host].push_back(ip);
-}
-
 void Dialer::ImportAddresses(handover::Reader& in) {
   for (handover::Reader hosts = in.Group(); hosts.more();) {
     const std::string host(hosts.Text());

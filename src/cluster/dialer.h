@@ -85,8 +85,6 @@ class Dialer {
   void Import(handover::Reader& in, const TimeShift& times);
   void ExportAddresses(handover::Writer& out) const;
   void ImportAddresses(handover::Reader& in);
-  /// For a record without addresses. It counts until the next look-up of that host.
-  void AssumeAddress(const base::Url& url, const std::string& ip);
 
   bool IsConfigured(const base::Url& url) const;
   /// Whether the host of a configured route is `ip`, or had that address at its last look-up.

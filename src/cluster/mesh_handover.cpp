@@ -36,14 +36,8 @@ void Mesh::State::Import(handover::Reader& in) {
   audit_.Import(fields);
   readiness_.Import(fields);
   stream_host_.Import(fields);
-  if (fields.more()) {
-    core_.dialer().ImportAddresses(fields);
-    return introductions_.Import(fields, times);
-  }
-  // 0.2.0 keeps no results of look-ups, and exempts all these links from a new password.
-  for (const auto& [id, link] : core_.links().all()) {
-    if (link.configured) core_.dialer().AssumeAddress(link.url, link.remote.ip);
-  }
+  core_.dialer().ImportAddresses(fields);
+  introductions_.Import(fields, times);
 }
 
 void Mesh::State::Resume() {

@@ -11,21 +11,15 @@ using Features = uint64_t;
 
 inline constexpr Features kWebsocket = 1U << 0U;
 inline constexpr Features kTls = 1U << 1U;
-inline constexpr Features kLeafLinks = 1U << 2U;
-inline constexpr Features kRaftConnections = 1U << 3U;
-inline constexpr Features kMqtt = 1U << 4U;
-inline constexpr Features kGateways = 1U << 5U;
-/// It uses the blocks of memory streams where they are; see jetstream::KeptMemory.
-inline constexpr Features kMappedStreams = 1U << 8U;
-/// It takes all recent message ids in chunks; see jetstream::RecentIds.
-inline constexpr Features kIdChunks = 1U << 9U;
 /// It keeps the queue groups of accounts apart; see subject/group_name.h.
 inline constexpr Features kGroupsApart = 1U << 12U;
 /// No binary has it: for a state that cannot be exported.
 inline constexpr Features kNotExportable = Features{1} << 63U;
 
+/// Every binary that can take over has these, but 0.4.0 still asks for them: bits 2 to 5, 8 and 9.
+inline constexpr Features kCommonFeatures = 0x33c;
+
 /// What this binary exports and imports.
-inline constexpr Features kOwnFeatures = kGroupsApart | kIdChunks | kMappedStreams | kWebsocket |
-                                         kTls | kLeafLinks | kRaftConnections | kMqtt | kGateways;
+inline constexpr Features kOwnFeatures = kCommonFeatures | kWebsocket | kTls | kGroupsApart;
 
 }  // namespace martlet::handover

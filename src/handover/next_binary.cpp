@@ -18,6 +18,7 @@
 #include "base/exec_pointers.h"
 #include "base/go_text.h"
 #include "base/memory_limit.h"
+#include "base/releases.h"
 #include "handover/execute.h"
 #include "handover/record_file.h"
 #include "handover/role.h"
@@ -26,9 +27,6 @@ namespace martlet::handover {
 namespace {
 
 constexpr size_t kCheckOutputBytesMax = 4096;
-// 0.1.0 checks the store last, while it is still open, so this refusal means that all else passed.
-constexpr std::string_view kRefusedFormat = "has format \"6\", which this version cannot read";
-constexpr const char* kRefusingVersion = "0.1.0";
 
 absl::Status CallFailed(const std::string& what, int error) {
   return absl::FailedPreconditionError("cannot " + what + ": " + base::GoErrno(error));
@@ -104,7 +102,7 @@ absl::Status NextBinary::StartCheck(const Writer& fields) {
   return absl::OkStatus();
 }
 
-std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_store) {
+std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck() {
   // It stays 0 if SIGCHLD is ignored. Then the output alone decides.
   int status = 0;
   if (::waitpid(child_, &status, WNOHANG) == 0) return std::nullopt;
@@ -119,11 +117,6 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_
   };
   if (WIFSIGNALED(status))
     return refuse("has crashed with signal " + std::to_string(WTERMSIG(status)));
-  if (output.find(kRefusedFormat) != std::string::npos) {
-    if (can_lower_store) return kRefusingVersion;
-    return absl::FailedPreconditionError(
-        program_.path + " cannot take over several stream shards: restart the server with it");
-  }
   if (status != 0) return refuse("cannot take over");
   const size_t passed = output.find(kCheckPassed);
   if (passed == std::string::npos) return refuse("does not support upgrades in place");
@@ -132,12 +125,16 @@ std::optional<absl::StatusOr<std::string>> NextBinary::PollCheck(bool can_lower_
                     features_);
     features_ &= kOwnFeatures;
   }
-  const size_t version = passed + kCheckPassed.size();
-  return output.substr(version, output.find('\n', version) - version);
+  const size_t begin = passed + kCheckPassed.size();
+  std::string version = output.substr(begin, output.find('\n', begin) - begin);
+  if (!base::IsTooOld(version)) return version;
+  return absl::FailedPreconditionError(program_.path + " is Martlet " + version +
+                                       ", and this release goes back only to " +
+                                       base::kPreviousRelease);
 }
 
 absl::Status NextBinary::Execute(std::span<const Writer* const> parts) {
-  absl::Status written = WriteRecord(record_.get(), parts, /*is_wiped=*/(features_ & kTls) != 0);
+  absl::Status written = WriteRecord(record_.get(), parts, /*is_wiped=*/true);
   if (!written.ok()) return written;
   KeepOpen(std::array{record_.get(), binary_.get(), own_binary_.get()});
   Role role = {.kind = Role::Kind::kTake,

@@ -33,8 +33,7 @@ class NextBinary {
   NextBinary& operator=(const NextBinary&) = delete;
 
   /// Its version, or why it cannot take over. Nothing: the check still runs. Does not wait.
-  /// `can_lower_store`: it is enough that it reads the store as the hand-over will leave it.
-  std::optional<absl::StatusOr<std::string>> PollCheck(bool can_lower_store);
+  std::optional<absl::StatusOr<std::string>> PollCheck();
   /// Those that both binaries have. REQUIRES: the check has passed.
   Features features() const { return features_; }
 

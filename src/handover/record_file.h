@@ -16,7 +16,7 @@ namespace martlet::handover {
 absl::StatusOr<base::UniqueFd> NewMemoryFile(const char* name);
 
 /// Writes the header and the fields of all parts, and seals the file. `is_wiped`: only its size,
-/// for WipeRecord(). A binary without kTls refuses such a record.
+/// for WipeRecord().
 absl::Status WriteRecord(int file, std::span<const Writer* const> parts, bool is_wiped = false);
 /// Overwrites the record with zeros, unless it is sealed against that.
 void WipeRecord(int file);

@@ -36,7 +36,7 @@ struct Role {
 
 /// What a check prints first if it succeeds. The version follows.
 inline constexpr std::string_view kCheckPassed = "martlet can take over: ";
-/// Begins its second line, with its Features as a decimal number. Without that line it has none.
+/// Begins its second line, with its Features as a decimal number.
 inline constexpr std::string_view kCheckFeatures = "\nfeatures: ";
 
 }  // namespace martlet::handover

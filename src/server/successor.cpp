@@ -1,8 +1,11 @@
 #include "server/successor.h"
 
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <optional>
+#include <spawn.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
 
@@ -10,13 +13,14 @@
 
 #include "base/alarm.h"
 #include "base/ascii.h"
+#include "base/exec_pointers.h"
+#include "base/releases.h"
 #include "config/adjustments.h"
 #include "config/system_environment.h"
 #include "control/reload/reloader.h"
 #include "handover/features.h"
 #include "handover/rollback.h"
 #include "ops/log_options.h"
-#include "ops/notify.h"
 #include "server/peer_check.h"
 #include "server/server.h"
 #include "shard/stream/open_store.h"
@@ -26,6 +30,31 @@ namespace martlet::server {
 namespace {
 
 using handover::Role;
+
+// The record of a check has no version, so the binary of the parent process is asked for its own.
+// Nothing: it does not tell.
+std::optional<std::string> RunningVersion() {
+  constexpr std::string_view kMark = "martlet-server: v";
+  const absl::StatusOr<base::UniqueFd> output = handover::NewMemoryFile("martlet-version");
+  if (!output.ok()) return std::nullopt;
+  std::vector<std::string> arguments = {"/proc/" + std::to_string(::getppid()) + "/exe", "-v"};
+  std::array<char*, 1> no_variables = {};
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
+    ::posix_spawn_file_actions_adddup2(&actions, output->get(), fd);
+  if (pid_t child = 0; ::posix_spawn(&child, arguments.front().c_str(), &actions, nullptr,
+                                     base::PointersTo(arguments).data(), no_variables.data()) == 0)
+    ::waitpid(child, nullptr, 0);
+  ::posix_spawn_file_actions_destroy(&actions);
+  std::array<char, 256> bytes = {};
+  if (::pread(output->get(), bytes.data(), bytes.size() - 1, 0) <= 0) return std::nullopt;
+  std::string_view text = bytes.data();
+  const size_t mark = text.find(kMark);
+  if (mark == text.npos) return std::nullopt;
+  text.remove_prefix(mark + kMark.size());
+  return std::string(text.substr(0, text.find_first_of(" \n")));
+}
 
 // The settings with which the previous binary has been running.
 Start ReadStart(handover::Reader& record) {
@@ -53,6 +82,12 @@ absl::Status CheckTakeOver(Start start, handover::Reader& record) {
   const auto about = [](const char* what, const absl::Status& status) {
     return absl::FailedPreconditionError(what + std::string(status.message()));
   };
+  // Only the records of 0.4.0 and earlier end here.
+  if (const auto version = record.more() ? std::nullopt : RunningVersion();
+      version && base::IsTooOld(*version)) {
+    return absl::FailedPreconditionError("the server runs Martlet " + *version +
+                                         ": upgrade it to " + base::kPreviousRelease + " first");
+  }
   Options& running = start.options;
   running.resolver.preload.clear();
   const std::string& argv0 = start.program.arguments.front();
@@ -91,9 +126,6 @@ absl::Status CheckTakeOver(Start start, handover::Reader& record) {
 void SetDeadlines(const Role& role, char* const* argv) {
   if (role.kind == Role::Kind::kTake) {
     handover::ArmRollback(role, argv);
-    // A previous binary of 0.1.0 has not done this.
-    ops::Notifier(config::SystemEnvironment().Variable("NOTIFY_SOCKET").value_or(""))
-        .ExtendTimeouts(std::chrono::seconds(handover::kSilenceSeconds));
   } else if (role.kind == Role::Kind::kBack) {
     base::SetAlarm(std::chrono::seconds(handover::kTakeBackSeconds),
                    "the upgrade has failed, and the previous binary has not taken over in time");

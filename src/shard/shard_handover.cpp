@@ -111,7 +111,7 @@ void ShardHandover::Count(HandoverRecord& answer, bool announces) const {
 bool ShardHandover::CloseStreams(HandoverRecord& answer) {
   if (shard_.streams_ == nullptr) return true;
   StreamHandover& streams = shard_.streams_->handover();
-  if (streams.Close(features_)) return true;
+  if (streams.Close()) return true;
   if (streams.failure().empty()) return false;
   answer.failure = new std::string(streams.failure());
   return true;
@@ -251,10 +251,10 @@ void ShardHandover::Export(handover::Writer& out) {
                              : shard_.clients_.remote().Export(out);
   if (shard_.streams_ != nullptr) {
     shard_.streams_->peers().Export(out);
-  } else if ((features_ & handover::kLeafLinks) != 0) {
+  } else {
     context.interest->leaves().Export(out);
     shard_.system_requests_.linked_servers().Export(out);
-    if (shard_.mqtt_ != nullptr && (features_ & handover::kMqtt) != 0) shard_.mqtt_->Export(out);
+    if (shard_.mqtt_ != nullptr) shard_.mqtt_->Export(out);
     if (context.gateway != nullptr) shard_.gateways_.Export(out);
   }
   std::vector<int> others = out.descriptors();

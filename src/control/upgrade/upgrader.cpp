@@ -10,26 +10,9 @@
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "config/server_ports.h"
-#include "config/tuning_keys.h"
 #include "control/control_shard.h"
 
 namespace martlet::control {
-namespace {
-
-// Releases up to 0.3.0 ignore sync_interval in a cluster. They write the result of a dry run
-// themselves, so this is the first chance to tell the operator.
-std::string GuaranteeWarning(std::string_view previous_version, const Options& options) {
-  const auto is_previous = [&](std::string_view one) { return previous_version.starts_with(one); };
-  if (!options.jetstream.enabled || options.jetstream.sync_interval.count() == 0 ||
-      options.cluster.port == 0 ||
-      !(is_previous("0.1.") || is_previous("0.2.") || is_previous("0.3.")))
-    return {};
-  return "\nwarning: with sync_interval, replicated streams on this release acknowledge messages "
-         "before they are on disk. For the guarantee of the previous release, remove the setting "
-         "and restart this server";
-}
-
-}  // namespace
 
 Upgrader::Upgrader(ControlShard& control, handover::Program program, config::RecordedFiles files,
                    int store_lock)
@@ -81,8 +64,7 @@ void Upgrader::OnTimer() {
     return Finish(absl::DeadlineExceededError(
         "a shard has not finished a reload or the previous upgrade in time"));
   }
-  const std::optional<absl::StatusOr<std::string>> version =
-      next_->PollCheck(/*can_lower_store=*/config::StreamShards(control_.options()) == 1);
+  const std::optional<absl::StatusOr<std::string>> version = next_->PollCheck();
   if (version && version->ok()) {
     other_version_ = **version;
     OnChecked();
@@ -199,7 +181,7 @@ void Upgrader::OnTakenOver() {
     const std::string done = "Upgraded from Martlet " + other_version_ + " to " + kVersion +
                              "; connections were paused for " + base::GoDuration(pause);
     LOG_INFO(control_.shared_.log, "%s; %s", done.c_str(), report_.c_str());
-    report_ = done + "\n" + report_ + GuaranteeWarning(other_version_, control_.options());
+    report_ = done + "\n" + report_;
   }
   control_.system_desk_->Resume();
   // Each binary begins a new period.

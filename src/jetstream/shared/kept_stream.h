@@ -53,7 +53,7 @@ struct KeptStream {
   std::string account;
   std::string name;
   int64_t created_ns = 0;
-  std::vector<KeptId> ids = {};                // of a replica all; else those of removed messages
+  std::vector<KeptId> ids = {};                // of removed messages, unless `id_chunks` has them
   std::string last_id = {};                    // if the last message is removed
   std::vector<ConsumerRecord> consumers = {};  // without a checkpoint; a replica has them itself
   std::vector<ConsumerActivity> activities = {};
@@ -65,7 +65,6 @@ struct KeptStream {
   std::string member = {};                      // of a replica: raft::Group::Export()
   std::shared_ptr<store::MessageLog> log = {};  // its messages follow the other members
 
-  // In the place of `ids`, for a binary with handover::kIdChunks.
   std::vector<std::string> id_chunks = {};  // they precede the other members
   uint64_t ids_up_to = 0;                   // the last sequence of a stream that is no replica
 

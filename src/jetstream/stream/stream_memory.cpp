@@ -9,7 +9,7 @@
 
 namespace martlet::jetstream {
 
-void StreamMemory::Keep(Stream& stream, bool takes_id_chunks, KeptStream& kept) {
+void StreamMemory::Keep(Stream& stream, KeptStream& kept) {
   kept.created_ns = stream.created_ns();
   if (stream.storage().files() == nullptr) {
     stream.jobs().Finish();
@@ -20,7 +20,7 @@ void StreamMemory::Keep(Stream& stream, bool takes_id_chunks, KeptStream& kept) 
   const store::MessageLog& log = stream.log();
   RecentIds& ids = stream.writer_.ids();
   const int64_t old_ns = After(stream.context().now(), -stream.config().duplicate_window_ns);
-  if (takes_id_chunks && !stream.storage().failed() && log.state().last_time_ns > old_ns) {
+  if (!stream.storage().failed() && log.state().last_time_ns > old_ns) {
     kept.id_chunks = ids.TakeChunks();
     kept.ids_up_to = log.state().last_sequence;
   }

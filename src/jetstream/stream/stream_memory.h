@@ -9,8 +9,7 @@ struct KeptStream;
 /// Sees the parts of a stream that is no replica, and those of its consumers.
 class StreamMemory {
  public:
-  /// `takes_id_chunks`: see KeptMemory.
-  static void Keep(Stream& stream, bool takes_id_chunks, KeptStream& kept);
+  static void Keep(Stream& stream, KeptStream& kept);
   /// The stream has its messages and consumers.
   static void Resume(KeptStream& kept, Stream& stream);
 };

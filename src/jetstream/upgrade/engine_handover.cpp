@@ -28,7 +28,7 @@ std::string TakeStateOf(Stream& stream, size_t& batch_bytes_left) {
   handover::Writer out;
   stream.intake().Export(out, batch_bytes_left);
   ExportConsumerClients(stream, out);
-  if (stream.sources().keeps_origin_gets()) out.Flag(true);  // last, because 0.1.0 ends before it
+  if (stream.sources().keeps_origin_gets()) out.Flag(true);
   return out.bytes();
 }
 
@@ -169,7 +169,7 @@ std::string EngineHandover::TakeState() {
     out.Text(TakeStateOf(*strand.stream, batch_bytes_left));
   });
   if (engine_.cluster != nullptr) {
-    // Behind the fields of a stream without a name, which 0.2.0 ignores.
+    // Behind the fields of a stream without a name.
     const handover::Writer::Group own(out);
     for (int field = 0; field < 3; ++field) out.Text({});
     engine_.cluster->router().changes().Export(out, engine_.timers.now(), [this](int32_t fence) {

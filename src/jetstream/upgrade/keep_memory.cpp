@@ -17,11 +17,7 @@ namespace {
 void KeepReplica(Replica& replica, KeptStream& kept) {
   ReplicaStore& store = replica.store();
   kept.created_ns = store.created_ns();
-  if (replica.strand().engine.kept->takes_id_chunks)
-    kept.id_chunks = store.ids().recent().TakeChunks();
-  store.ids().recent().ForEach([&](const RecentIds::Id& id) {
-    kept.ids.push_back({std::string(id.text), id.sequence, id.time_ns});
-  });
+  kept.id_chunks = store.ids().recent().TakeChunks();
   if (store.files() != nullptr && store.consumers() == 0) return;
   StreamRecord record = store.Record();
   for (const ConsumerRecord& one : record.replica->consumers) {
@@ -51,7 +47,7 @@ void KeepMemory(Strand& strand) {
   if (strand.member != nullptr) {
     KeepReplica(*ReplicaOf(strand), kept);
   } else if (strand.stream != nullptr) {
-    StreamMemory::Keep(*strand.stream, memory.takes_id_chunks, kept);
+    StreamMemory::Keep(*strand.stream, kept);
   }
   if (kept.log != nullptr) {
     kept.totals = LogTotals::Of(kept.log->state());
@@ -85,7 +81,6 @@ void ResumeConsumers(const KeptStream& kept, StreamRecord& record) {
 
 void ResumeIds(KeptStream& kept, ReplicaStore& store) {
   store.ids().recent().AddChunks(std::move(kept.id_chunks));
-  for (const KeptId& id : kept.ids) store.ids().recent().Add(id.text, id.sequence, id.time_ns);
 }
 
 void ResumeReplica(Cluster& cluster, Strand& strand) {

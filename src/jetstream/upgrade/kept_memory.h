@@ -24,8 +24,8 @@ struct KeptStream;
 /// in the new binary, or in this one if the upgrade is cancelled. Both directions free what they
 /// have copied, so the messages exist about once at any time.
 ///
-/// For a binary with handover::kMappedStreams, MoveBlock() copies most messages beforehand, while
-/// their streams still serve. These stay in the file afterwards, so only their index is rebuilt.
+/// MoveBlock() copies most messages beforehand, while their streams still serve. These stay in the
+/// file afterwards, so only their index is rebuilt.
 ///
 ///   file   those blocks; for each stream frames with its ids, its KeptStream, and its messages
 ///   frame  kind (1) | length (8) | a chunk of RecentIds, as in wire.h, records, or a block
@@ -73,8 +73,6 @@ class KeptMemory {
 
   /// Cluster::run() of the engine that has closed. 0: none, or some of its memory is lost.
   uint64_t run = 0;
-  /// Whether the next binary has handover::kIdChunks.
-  bool takes_id_chunks = false;
 
  private:
   static constexpr size_t kSliceBytes = size_t{8} << 20;

@@ -31,8 +31,7 @@ size_t PrefetchFilters(const ClientSession& client, handover::Reader subscriptio
 
 handover::Features ClientHandover::Needs(const ClientSession& client) {
   if (!client.linked() || client.closing()) return handover::kNotExportable;
-  if (!client.is_leaf_link()) return client.mqtt() != nullptr ? handover::kMqtt : 0;
-  return client.leaf()->is_up() ? handover::kLeafLinks : handover::kNotExportable;
+  return !client.is_leaf_link() || client.leaf()->is_up() ? 0 : handover::kNotExportable;
 }
 
 void ClientHandover::Export(ClientSession& client, delivery::Outbound* wire,

@@ -72,17 +72,13 @@ void GatewaySession::Import(handover::Reader& in) {
   input_.Import(fields);
   ImportOutput(fields);
   if (fields.Flag()) set_tls(ImportTlsFacts(fields.Group()));
-  if (fields.more()) {
-    awaited_pongs_.Import(fields);
-  } else if (heartbeat_.awaits_pong()) {  // 0.2.0 sends no other PING
-    awaited_pongs_.OnPingSent();
-  }
+  awaited_pongs_.Import(fields);
   role_.takes_passed_on = fields.Flag();
   if (is_outbound()) interest_->peer().takes_passed_on = role_.takes_passed_on;
   role_.streams.shares_streams = fields.Flag();
   role_.streams.keeps_domain = fields.Flag();
   role_.streams.keeps_short_acks = fields.Flag();
-  if (fields.more()) incoming_moves_.Import(fields, context().accounts);
+  incoming_moves_.Import(fields, context().accounts);
   SetStreamTerms(role_.streams);
   if (role_.is_martlet && (is_outbound() || !announcer_->tells_apart()))
     SendLine(GroupAnnouncer::kApartLine);

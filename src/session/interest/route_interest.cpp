@@ -334,14 +334,6 @@ void RouteInterest::Compare(const proto::InterestCheck& check, subject::AccountI
 
 // Upgrades ---------------------------------------------------------------------------------------
 
-void RouteInterest::WithdrawDownlinks() {
-  std::string cursor;
-  context_.interest->downlinks().Visit(cursor, SIZE_MAX, [&](PeerInterest sum) {
-    sum.weight = 0;
-    TellDownlink(sum);
-  });
-}
-
 void RouteInterest::PutGroupsTogether() {
   if (!checks_) return;
   route_.SendLine(kTogetherLine);

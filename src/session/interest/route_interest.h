@@ -79,9 +79,7 @@ class RouteInterest final : public GroupAnnouncer {
   /// Whether LS- names its origin.
   bool has_unsub_origins() const { return has_unsub_origins_; }
 
-  /// Before Export(), if the next binary takes no links: the peer must forget those that are left.
-  [[gnu::cold]] void WithdrawDownlinks();
-  /// The same if it does not keep the groups of accounts apart.
+  /// Before Export(), if the next binary does not keep the groups of accounts apart.
   [[gnu::cold]] void PutGroupsTogether();
   [[gnu::cold]] void Export(handover::Writer& out) const;
   /// Instead of Join(). REQUIRES: the route has its peer's name.

@@ -328,9 +328,7 @@ void ClientConnection::Start(bool over_limit) {
 }
 
 bool ClientConnection::is_undecided() const {
-  return MayStayLater(session_.start_ns(),
-                      (opening_ == nullptr ? 0 : opening_->least_needs()) |
-                          (session_.is_leaf_link() ? handover::kLeafLinks : 0));
+  return MayStayLater(session_.start_ns(), opening_ == nullptr ? 0 : opening_->least_needs());
 }
 
 void ClientConnection::Export(handover::Writer& out) {

@@ -164,9 +164,7 @@ void DialedLink::LeaveBooks() {
   shard_.admission().Leave(true);
 }
 
-bool DialedLink::is_undecided() const {
-  return MayStayLater(session_.start_ns(), handover::kLeafLinks);
-}
+bool DialedLink::is_undecided() const { return MayStayLater(session_.start_ns(), 0); }
 
 handover::Features DialedLink::session_needs() const {
   return session::ClientHandover::Needs(session_);

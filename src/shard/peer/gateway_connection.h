@@ -27,7 +27,7 @@ class GatewayConnection final : public PeerConnection, public session::GatewayHo
 
  private:
   handover::Features session_needs() const override {
-    return session_.can_stay() ? handover::kGateways : handover::kNotExportable;
+    return session_.can_stay() ? 0 : handover::kNotExportable;
   }
   void LeaveBooks() override;
   void KeepTls(proto::TlsFacts tls) override { session_.set_tls(std::move(tls)); }

@@ -31,8 +31,6 @@ RouteConnection::RouteConnection(Shard& shard, base::UniqueFd fd,
                identity.solicited) {}
 
 void RouteConnection::Export(handover::Writer& out) {
-  if ((shard_.handover().features() & handover::kLeafLinks) == 0)
-    session_.interest().WithdrawDownlinks();
   session::RouteHandover::Export(session_, out);
   out.Text(dialed_host_);
   out.Text(peer_key_);

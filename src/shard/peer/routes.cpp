@@ -130,8 +130,7 @@ void Routes::Export(handover::Writer& out) {
   shard_.context().interest->Export(out);
   shard_.context().barriers->Export(out);
   ExportLinks(out);
-  if ((shard_.handover().features() & handover::kLeafLinks) != 0)
-    shard_.context().interest->downlinks().Export(out);
+  shard_.context().interest->downlinks().Export(out);
 }
 
 void Routes::Import(handover::Reader& in) {

@@ -94,7 +94,7 @@ class RaftConnection final : public Connection, public transport::TlsHost {
   };
 
   handover::Features session_needs() const override {
-    return is_trusted_ && !is_closing() ? handover::kRaftConnections : handover::kNotExportable;
+    return is_trusted_ && !is_closing() ? 0 : handover::kNotExportable;
   }
   void LeaveBooks() override { host_.OnClosed(*this); }
 

@@ -16,11 +16,10 @@ StreamHandover::StreamHandover(StreamPort& port)
 // Placeholders remain if the shard ends without having run.
 StreamHandover::~StreamHandover() { port_.UnsubscribeAll(); }
 
-bool StreamHandover::Close(handover::Features features) {
+bool StreamHandover::Close() {
   if (phase_ == Phase::kServing && !port_.is_stopping_ && !port_.awaits_mesh_) {
     failure_.clear();
-    memory_.takes_id_chunks = (features & handover::kIdChunks) != 0;
-    if (port_.engine_ != nullptr && (features & handover::kMappedStreams) != 0) {
+    if (port_.engine_ != nullptr) {
       port_.engine_->handover().BeginMoves();
       Enter(Phase::kMovingMemory);
     } else {

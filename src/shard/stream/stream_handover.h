@@ -17,7 +17,6 @@
 #include "base/fiber.h"
 #include "base/timer_wheel.h"
 #include "cluster/store_record.h"
-#include "handover/features.h"
 #include "handover/fields.h"
 #include "jetstream/host.h"
 #include "jetstream/incoming.h"
@@ -60,9 +59,8 @@ class StreamHandover {
   StreamHandover& operator=(const StreamHandover&) = delete;
 
   // For the shard.
-  /// Begins to close, unless it has. Returns whether Export() may follow. `features` are those of
-  /// the next binary.
-  bool Close(handover::Features features);
+  /// Begins to close, unless it has. Returns whether Export() may follow.
+  bool Close();
   /// Why Close() will not succeed; empty: it may.
   const std::string& failure() const { return failure_; }
   /// JetStream serves again, as soon as its disk allows.

@@ -94,6 +94,7 @@ def test_a_binary_that_cannot_take_over_leaves_the_server_alone(running, program
             (b"", "exec format error"), (beginning[:40], "exec format error"), (beginning, "crashed|cannot"),
             (script("kill -SEGV $$", ":"), "has crashed with signal 11"),
             (script("echo it has format 9; exit 1", ":"), "cannot take over: it has format 9"),
+            (script("echo martlet can take over: 0.3.0", ":"), "is Martlet 0.3.0, and this release goes back only to"),
             (reference_command[0], "does not support upgrades in place: nats-server: v2")]:
         one.install(broken)
         for action in ("upgrade_check", "upgrade"):
