@@ -15,11 +15,11 @@ namespace martlet::cluster {
 
 /// This server, or one that it has a route to. The views and the notice are borrowed.
 struct Neighbour {
+  // A hand-over has the numbers.
   enum class Kind : uint8_t {
-    kPlain,    // it has no JetStream
-    kStore,    // it has, and sends notices
-    kOld,      // a Martlet from before replication, which does not say whether it has
-    kForeign,  // a nats-server that has
+    kPlain = 0,    // it has no JetStream
+    kStore = 1,    // it has, and sends notices
+    kForeign = 3,  // a nats-server that has
   };
 
   std::string_view id;

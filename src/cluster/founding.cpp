@@ -32,8 +32,7 @@ bool IsSilent(const Neighbour& server) {
 }
 
 bool CannotJoin(const Neighbour& server) {
-  return server.kind == Kind::kOld || server.kind == Kind::kForeign ||
-         (server.notice != nullptr && !server.notice->replicates);
+  return server.kind == Kind::kForeign || (server.notice != nullptr && !server.notice->replicates);
 }
 
 // Such a server does not become a member unless a client asks for replicas.
@@ -300,9 +299,8 @@ std::string Founding::Obstacle(const Own& own, Servers servers, const Census& ce
   if (!notice_.replicates) return "this server is built without replication";
   if (const Neighbour* const server = FirstOf(servers, CannotJoin)) {
     return "server " + std::string(server->name) +
-           (server->kind == Kind::kOld       ? " runs an earlier version: upgrade it first"
-            : server->kind == Kind::kForeign ? " is a nats-server with JetStream"
-                                             : " is built without replication");
+           (server->kind == Kind::kForeign ? " is a nats-server with JetStream"
+                                           : " is built without replication");
   }
   if (const Neighbour* const server = AwaitsAbsentHolder(own, servers))
     return AbsentHolderText(own, *server);

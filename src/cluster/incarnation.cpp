@@ -115,7 +115,7 @@ std::optional<IncarnationRecord> DecodeIncarnationRecord(std::string_view text) 
 }
 
 void EncodeIncarnationNotice(const IncarnationNotice& notice, std::vector<std::string>& words) {
-  AddNumberWord("witness", notice.is_witness ? 1 : 0, words);
+  AddNumberWord("witness", 1, words);  // 0.4.0 asks for it
   AddNumberWord("phase", static_cast<uint64_t>(notice.phase), words);
   AddNumberWord("lineage", notice.lineage, words);
   AddHistory(notice.history, words);
@@ -131,7 +131,6 @@ void EncodeIncarnationNotice(const IncarnationNotice& notice, std::vector<std::s
 
 bool DecodeIncarnationWord(std::string_view key, std::string_view value,
                            IncarnationNotice& notice) {
-  if (key == "witness") return ReadFlag(value, notice.is_witness);
   if (key == "phase") return TakeEnum(value, StorePhase::kRefused, notice.phase);
   if (key == "lineage") return ReadNumber(value, notice.lineage);
   if (key == "incarnation") return ReadHistoryEntry(value, notice.history);

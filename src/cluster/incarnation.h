@@ -82,13 +82,12 @@ enum class Testimony : uint8_t {
   kClear,    // there is none
   kWait,     // there is one, or a route to it lingers
   kProve,    // another one has come: show with a new incarnation that this one still runs
-  kEarlier,  // there is one of 0.1.0, which cannot be asked for that
+  kEarlier,  // as kWait; only 0.4.0 says it
   kCopy,     // there is one, and it runs
 };
 
 /// The part of a StoreNotice that is about copies. A value.
 struct IncarnationNotice {
-  bool is_witness = false;  // 0.1.0 is none, and sends nothing of this
   StorePhase phase = StorePhase::kBlank;
   Lineage lineage = 0;
   History history = {};

@@ -20,16 +20,6 @@ bool IsTimeToTell(uint64_t checks) {
   return checks < kSeldom ? (checks & (checks - 1)) == 0 : checks % kSeldom == 0;
 }
 
-// An upgrade in place keeps the routes, so the version of their first INFO goes out of date.
-// Checks have none before 0.3.0.
-void UpdateVersion(const std::string& told, std::string& known) {
-  if (!told.empty()) {
-    known = told;
-  } else if (!known.empty() && !known.starts_with("0.1.")) {
-    known = "0.2.0";
-  }
-}
-
 }  // namespace
 
 uint64_t MembershipAudit::Sum() const {
@@ -67,7 +57,8 @@ void MembershipAudit::TellSum(const std::string& peer_id) {
 void MembershipAudit::OnSum(const Link& link, const proto::RouteInfo& info) {
   Peer* peer = core_.peers().Find(link.peer_id);
   if (peer == nullptr || !peer->known()) return;
-  UpdateVersion(info.martlet_version, peer->info.martlet_version);
+  // An upgrade in place keeps the routes, so the version of their first INFO goes out of date.
+  if (!info.martlet_version.empty()) peer->info.martlet_version = info.martlet_version;
   Findings& findings = findings_[link.peer_id];
   if (core_.now_ms() < findings.next_check_ms) return;
   findings.next_check_ms = core_.now_ms() + kCheckAtLeastMs;

@@ -13,8 +13,7 @@ constexpr size_t kErrorBytesMax = 256;
 
 std::string SoftwareOf(const proto::RouteInfo& info) {
   if (info.martlet_checks == 0) return "nats-server " + info.version;
-  return info.martlet_version.empty() ? "Martlet (early release)"
-                                      : "Martlet " + info.martlet_version;
+  return "Martlet " + info.martlet_version;
 }
 
 }  // namespace

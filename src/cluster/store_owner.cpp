@@ -12,8 +12,6 @@ constexpr uint64_t kGossipMs = 200;
 constexpr uint64_t kMovedGossipMs = 1000;
 // One proof settles a contest, unless the newcomer is too far ahead to be compared.
 constexpr uint64_t kProofPauseMs = 1000;
-// More than a route takes to notice a dead server, with the default pings.
-constexpr uint64_t kLingerMs = 120'000;
 // Puts a chosen store beyond all that its copy has done, also where it cannot ask.
 constexpr uint64_t kChosenLead = 1'000'000;
 
@@ -34,7 +32,6 @@ StoreOwner StoreOwner::Decode(std::string_view text) {
 
 /// What all neighbours together say about this store.
 struct OwnerCheck::Answers {
-  bool has_neighbour = false;  // with a store, of any version
   bool has_witness = false;
   bool is_known = false;  // to one of them
   bool all_have_answered = true;
@@ -42,7 +39,6 @@ struct OwnerCheck::Answers {
   bool is_outdated = false;
   bool must_wait = false;
   bool must_prove = false;
-  bool is_run_by_earlier = false;
   uint64_t highest_number = 0;
 };
 
@@ -58,7 +54,6 @@ OwnerCheck::OwnerCheck(Ownership ownership, StoreId store, uint64_t entropy)
       record_(std::move(ownership.record)),
       holder_(record_.holder),
       witness_(record_.others) {
-  notice_.is_witness = true;
   if (record_.outdated || awaits_operator()) notice_.phase = StorePhase::kRefused;
 }
 
@@ -89,10 +84,9 @@ void OwnerCheck::Step(std::string_view own_id, std::span<const Neighbour> others
   notice_.starts_seen = record_.chosen ? record_.starts_seen : 0;
   notice_.recorded = record_.others;
   const Answers answers = Gather(own_id, others);
-  if (answers.is_outdated || OutlastsAnyRoute(answers, now_ms))
-    notice_.phase = StorePhase::kRefused;
+  if (answers.is_outdated) notice_.phase = StorePhase::kRefused;
   if (phase() == StorePhase::kRefused) {
-    notice_ = {.is_witness = true, .phase = StorePhase::kRefused};
+    notice_ = {.phase = StorePhase::kRefused};
     if (saving_ || record_.outdated || awaits_operator()) return;
     saving_ = record_;
     saving_->outdated = true;
@@ -118,7 +112,6 @@ OwnerCheck::Answers OwnerCheck::Gather(std::string_view own_id,
                                        std::span<const Neighbour> others) const {
   Answers answers;
   bool is_copy = false;
-  answers.is_run_by_earlier = IsServedByEarlierVersion(store_, others);
   for (const Neighbour& server : others) {
     if (server.notice == nullptr) {
       answers.all_have_answered &= server.kind != Neighbour::Kind::kStore;
@@ -126,8 +119,6 @@ OwnerCheck::Answers OwnerCheck::Gather(std::string_view own_id,
     }
     const IncarnationNotice& its = server.notice->copies;
     if (its.phase == StorePhase::kRefused) continue;
-    answers.has_neighbour = true;
-    if (!its.is_witness) continue;
     answers.has_witness = true;
     answers.all_have_recorded &= IsRecordedBy(its, notice_);
     for (const Incarnations* const table : {&its.recorded, &its.newer}) {
@@ -140,24 +131,12 @@ OwnerCheck::Answers OwnerCheck::Gather(std::string_view own_id,
     const auto said = its.testimony.find(std::string(own_id));
     answers.all_have_answered &= said != its.testimony.end();
     if (said == its.testimony.end()) continue;
-    answers.must_wait |= said->second == Testimony::kWait;
+    answers.must_wait |= said->second == Testimony::kWait || said->second == Testimony::kEarlier;
     answers.must_prove |= said->second == Testimony::kProve;
-    answers.is_run_by_earlier |= said->second == Testimony::kEarlier;
     is_copy |= said->second == Testimony::kCopy;
   }
   answers.is_outdated |= is_copy && phase() == StorePhase::kChecking;
   return answers;
-}
-
-// A process of 0.1.0 may be the last one of this very store, with a route that lingers. If it is
-// not, this one must not take over when it restarts.
-bool OwnerCheck::OutlastsAnyRoute(const Answers& answers, uint64_t now_ms) {
-  if (!answers.is_run_by_earlier || phase() != StorePhase::kChecking) {
-    earlier_since_ms_ = UINT64_MAX;
-    return false;
-  }
-  earlier_since_ms_ = std::min(earlier_since_ms_, now_ms);
-  return IsDue(earlier_since_ms_ + kLingerMs, now_ms);
 }
 
 // A chosen store has forgotten entries that it once confirmed. With a member that lags, or another
@@ -193,7 +172,7 @@ bool OwnerCheck::AwaitsOthers(std::string_view own_id, std::span<const Neighbour
 void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
   const bool needs_witness = confirms_stores_ && !skips_missing_;
   // A member also waits for a majority of the meta group, but a holder has only its witnesses.
-  const bool is_heard = needs_witness && !is_member_ ? answers.is_known : answers.has_neighbour;
+  const bool is_heard = needs_witness && !is_member_ ? answers.is_known : answers.has_witness;
   witnessed_since_ms_ = is_heard ? std::min(witnessed_since_ms_, now_ms) : UINT64_MAX;
   if (!is_heard) {
     is_waiting_ = moved_;
@@ -203,8 +182,8 @@ void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
   } else {
     const uint64_t settled_ms = witnessed_since_ms_ + (moved_ ? kMovedGossipMs : kGossipMs);
     if (!IsDue(settled_ms, now_ms)) return;
-    is_waiting_ = answers.is_run_by_earlier || (answers.must_wait && moved_);
-    if (is_waiting_ || answers.must_wait) return;
+    is_waiting_ = answers.must_wait && moved_;
+    if (answers.must_wait) return;
     if (!answers.all_have_answered && !IsDue(settled_ms + kAnswerMs, now_ms)) return;
   }
   notice_.phase = StorePhase::kClaiming;
@@ -215,7 +194,7 @@ void OwnerCheck::Ask(const Answers& answers, uint64_t now_ms) {
 void OwnerCheck::Claim(const Answers& answers, uint64_t now_ms) {
   if (wants_incarnation_ && !has_failed_) return;
   began_ms_ = std::min(began_ms_, now_ms);
-  is_waiting_ = moved_ && (!answers.has_neighbour || answers.must_wait);
+  is_waiting_ = moved_ && (!answers.has_witness || answers.must_wait);
   if (is_waiting_ || answers.must_wait) return;
   if (answers.all_have_recorded || IsDue(began_ms_ + kAnswerMs, now_ms)) {
     notice_.phase = StorePhase::kServing;
@@ -297,9 +276,8 @@ std::string OwnerCheck::Reason() const {
            " of the other stores, which may have more";
   }
   if (is_alone_) return "no other server has confirmed that it is still the one in use";
-  return moved_ ? "it was moved or copied, and no other server has confirmed that the original is "
-                  "out of use"
-                : "a server of an earlier version is still connected with it or a copy of it";
+  return "it was moved or copied, and no other server has confirmed that the original is out of "
+         "use";
 }
 
 std::string OwnerCheck::Explain() const {
@@ -310,11 +288,6 @@ std::string OwnerCheck::Explain() const {
            "one is gone for good, run '" +
            confirm_command_ +
            " --without-missing' and restart this server: acknowledged messages may then be lost";
-  }
-  if (phase() != StorePhase::kRefused && !moved_) {
-    return text +
-           "Stop that server, or start this one with a name of its own and an empty store_dir, "
-           "which gives up what only this copy has";
   }
   return text + (other_name_.empty() ? "" : "If this is that server, set its server_name back. ") +
          "If the other servers have its streams, start this one with an empty store_dir, and with "

@@ -102,7 +102,6 @@ class OwnerCheck {
   /// Only an operator can tell whether the store is all that its original had.
   bool awaits_operator() const { return !other_name_.empty() || (moved_ && confirms_stores_); }
   Answers Gather(std::string_view own_id, std::span<const Neighbour> others) const;
-  bool OutlastsAnyRoute(const Answers& answers, uint64_t now_ms);
   bool AwaitsOthers(std::string_view own_id, std::span<const Neighbour> others, uint64_t now_ms);
   void Ask(const Answers& answers, uint64_t now_ms);
   void Claim(const Answers& answers, uint64_t now_ms);
@@ -134,7 +133,6 @@ class OwnerCheck {
   uint64_t began_ms_ = UINT64_MAX;  // this phase
   uint64_t witnessed_since_ms_ = UINT64_MAX;
   uint64_t next_in_turn_since_ms_ = UINT64_MAX;
-  uint64_t earlier_since_ms_ = UINT64_MAX;
   uint64_t ages_at_ms_ = UINT64_MAX;
   uint64_t next_ms_ = UINT64_MAX;
   uint64_t proves_at_ms_ = 0;  // at the earliest

@@ -19,14 +19,6 @@ bool IsRecordedBy(const IncarnationNotice& witness, const IncarnationNotice& not
          found->second.number == notice.history.back().number;
 }
 
-bool IsServedByEarlierVersion(StoreId store, std::span<const Neighbour> servers) {
-  return std::ranges::any_of(servers, [&](const Neighbour& server) {
-    const StoreNotice* const notice = server.notice;
-    return notice != nullptr && notice->store == store && notice->cluster != 0 &&
-           !notice->copies.is_witness;
-  });
-}
-
 void StoreWitness::Step(Servers others, uint64_t now_ms, IncarnationNotice& own) {
   next_ms_ = UINT64_MAX;
   own.newer.clear();
@@ -44,8 +36,7 @@ void StoreWitness::Step(Servers others, uint64_t now_ms, IncarnationNotice& own)
   for (const Neighbour& server : others) {
     if (server.notice == nullptr) continue;
     const IncarnationNotice& its = server.notice->copies;
-    if (its.is_witness && !Continues(its.history, its.lineage, known_) &&
-        its.phase != StorePhase::kRefused) {
+    if (!Continues(its.history, its.lineage, known_) && its.phase != StorePhase::kRefused) {
       own.newer[its.lineage] = known_.at(its.lineage);
     }
     // Earlier, a history may still lack the incarnation of its process.
@@ -53,7 +44,7 @@ void StoreWitness::Step(Servers others, uint64_t now_ms, IncarnationNotice& own)
     // For good, so that later incarnations of the same process do not interrupt its frames. One
     // that turns out to be outdated stops by itself.
     processes_.find(server.id)->second.is_admitted |=
-        !its.is_witness || (both_serve && IsRecordedBy(own, its) && IsRecordedBy(its, own));
+        both_serve && IsRecordedBy(own, its) && IsRecordedBy(its, own);
   }
 }
 
@@ -112,9 +103,6 @@ void StoreWitness::Examine(const Neighbour& server, Servers others, uint64_t now
   if (its.lineage == own.lineage) {
     if (asks && HasClaimed(own)) say(server, Testimony::kCopy);
     return;
-  }
-  if (asks && IsServedByEarlierVersion(server.notice->store, others)) {
-    return say(server, Testimony::kEarlier);
   }
   if (!its.chosen && !Continues(its.history, its.lineage, known_)) return;
   const Neighbour* const incumbent = Incumbent(its.lineage, others);

@@ -15,8 +15,6 @@ namespace martlet::cluster {
 
 /// Whether that witness has made the present incarnation of the other server durable.
 bool IsRecordedBy(const IncarnationNotice& witness, const IncarnationNotice& notice);
-/// Whether one of these is a member of 0.1.0 that runs on that store.
-bool IsServedByEarlierVersion(StoreId store, std::span<const Neighbour> servers);
 
 /// Follows the latest incarnation of each other store, from its own server and from other
 /// witnesses. Servers of one name refuse routes to each other, so only a witness sees both a store

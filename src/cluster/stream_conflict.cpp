@@ -1,6 +1,7 @@
 #include "cluster/stream_conflict.h"
 
 #include "base/go_text.h"
+#include "base/releases.h"
 
 namespace martlet::cluster {
 namespace {
@@ -60,6 +61,12 @@ std::string AmongMembers(const std::string& name, const StoreNotice& own, const 
 
 std::string StreamConflict(const std::string& name, const StoreNotice& own,
                            const StreamNeighbours::Others& others) {
+  for (const auto& [id, other] : others) {
+    if (!other.too_old || other.kind == Neighbour::Kind::kPlain) continue;
+    return "JetStream does not work with " + base::GoQuote(other.name) + ", which runs Martlet " +
+           *other.too_old + ". Upgrade all servers to " + base::kPreviousRelease +
+           " first, and then to this release";
+  }
   if (own.cluster != 0) return AmongMembers(name, own, name, own.cluster, others);
   for (const auto& [id, other] : others) {
     if (other.cluster() != 0) return AmongMembers(name, own, other.name, other.cluster(), others);

@@ -4,6 +4,7 @@
 
 #include <absl/strings/ascii.h>
 
+#include "base/releases.h"
 #include "cluster/route_url.h"
 
 namespace martlet::cluster {
@@ -14,7 +15,6 @@ using Claim = StreamNeighbours::Claim;
 Neighbour::Kind KindOf(const proto::RouteInfo& info) {
   using enum Neighbour::Kind;
   if (info.martlet_checks == 0) return info.jetstream ? kForeign : kPlain;
-  if (info.martlet_store.empty()) return kOld;
   return info.martlet_store == proto::kStoreAbsent ? kPlain : kStore;
 }
 
@@ -24,23 +24,15 @@ std::string_view WordOf(Claim claim) {
                                   : proto::kStreamsNone;
 }
 
-// An earlier version closes its routes when it knows of two servers with streams. Any claim makes
-// it stand aside, so members only say that they are ready, as does a second holder.
+// Any claim makes a build without replication stand aside.
 Claim ClaimFor(const StreamNeighbours::Other& other, Claim own, bool is_member) {
-  const bool is_old = other.kind == Neighbour::Kind::kOld;
-  if (is_member) {
-    return is_old || (other.notice && !other.notice->replicates) ? Claim::kReady : Claim::kNone;
-  }
-  const bool may_have_streams = other.claim_is_due || other.claim == Claim::kSome;
-  return is_old && may_have_streams && own == Claim::kSome ? Claim::kReady : own;
-}
-
-bool HearsNotices(const StreamNeighbours::Other& other) {
-  return other.martlet && other.kind != Neighbour::Kind::kOld;
+  if (!is_member) return own;
+  return other.notice && !other.notice->replicates ? Claim::kReady : Claim::kNone;
 }
 
 bool IsFellow(const StreamNeighbours::Other& other, const StoreRecord& own) {
-  return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store;
+  return own.cluster != 0 && other.cluster() == own.cluster && other.notice->store != own.store &&
+         !other.too_old;
 }
 
 // Whether both servers have dialled for its place at once. Until that is settled, within a
@@ -68,7 +60,6 @@ StreamNeighbours::Other& StreamNeighbours::Add(const Peer& peer) {
   other.name = link.peer_name;
   other.kind = KindOf(link.info);
   other.martlet = link.info.martlet_checks != 0;
-  other.claim_is_due = other.martlet && link.info.jetstream;
   if (other.kind == Neighbour::Kind::kForeign) other.claim = Claim::kSome;
   return other;
 }
@@ -78,14 +69,13 @@ void StreamNeighbours::OnInfo(const Link& link, const proto::RouteInfo& info) {
   if (peer == nullptr || !peer->known()) return;
   Other& other = Add(*peer);
   if (!info.martlet_streams.empty()) {
-    other.claim_is_due = false;
     other.claim = info.martlet_streams == proto::kStreamsNone   ? Claim::kNone
                   : info.martlet_streams == proto::kStreamsSome ? Claim::kSome
                                                                 : Claim::kReady;
     return;
   }
   std::optional<StoreNotice> notice = DecodeStoreNotice(info.martlet_notice);
-  if (!notice || !HearsNotices(other)) return;
+  if (!notice || !other.martlet) return;
   std::optional<StoreNotice>& last =
       other.kind == Neighbour::Kind::kStore ? other.notice : other.reminder;
   // After a change of connections, an earlier notice can arrive later.
@@ -98,19 +88,23 @@ void StreamNeighbours::Update() {
     return peer == nullptr || !peer->known();
   });
   for (const auto& [id, peer] : core_.peers().all()) {
-    if (peer.known()) Add(peer);
+    if (!peer.known()) continue;
+    // The version changes with an upgrade in place.
+    Other& other = Add(peer);
+    const std::string& version = peer.info.martlet_version;
+    other.too_old =
+        other.martlet && base::IsTooOld(version) ? std::optional(version) : std::nullopt;
   }
 }
 
 void StreamNeighbours::Tell(Claim claim, const StoreNotice& notice) {
   for (auto& [id, other] : others_) {
-    if (!other.martlet) continue;
+    if (!other.martlet || other.too_old) continue;
     const Link& link = core_.links().at(core_.peers().Find(id)->AnyLink());
     const LinkId before = std::exchange(other.told_on, link.id);
     const bool repeats = before != 0 && before != link.id;
     std::string lines;
-    if (HearsNotices(other) &&
-        (std::exchange(other.told_sequence, notice.sequence) != notice.sequence || repeats)) {
+    if (std::exchange(other.told_sequence, notice.sequence) != notice.sequence || repeats) {
       proto::WriteStoreNotice(EncodeStoreNotice(notice), lines);
       core_.SendTo(link, std::exchange(lines, {}));
     }
@@ -210,7 +204,7 @@ void StreamNeighbours::Export(handover::Writer& out) const {
       out.Enum(other.kind);
       out.Flag(other.martlet);
       out.Enum(other.claim);
-      out.Flag(other.claim_is_due);
+      out.Flag(false);  // unused
       out.Number(other.told_on);
       out.Enum(other.told_claim);
       out.Texts(other.notice ? EncodeStoreNotice(*other.notice) : std::vector<std::string>());
@@ -234,7 +228,7 @@ void StreamNeighbours::Import(handover::Reader& in) {
     other.kind = one.Enum(Neighbour::Kind::kForeign);
     other.martlet = one.Flag();
     other.claim = one.Enum(Claim::kSome);
-    other.claim_is_due = one.Flag();
+    (void)one.Flag();
     other.told_on = one.Number();
     other.told_claim = one.Enum(Claim::kSome);
     const std::vector<std::string> words = one.Texts();

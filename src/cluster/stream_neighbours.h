@@ -29,8 +29,9 @@ class StreamNeighbours {
     std::string name;
     Neighbour::Kind kind = Neighbour::Kind::kPlain;
     bool martlet = false;
+    /// The version of a Martlet that is too old. It is told nothing, and is no fellow member.
+    std::optional<std::string> too_old = {};
     Claim claim = Claim::kNone;
-    bool claim_is_due = false;  // its INFO says that it runs JetStream
     std::optional<StoreNotice> notice = {};
     std::optional<StoreNotice> reminder = {};  // see Neighbour
     // What it has been told, and on which link.

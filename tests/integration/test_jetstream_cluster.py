@@ -1,7 +1,4 @@
-"""JetStream in clusters: the single holder, founding, the upgrade from one to the other, and disagreements.
-
-MARTLET_EARLIER_SERVER names a martlet-server from before replication, for the tests of the upgrade.
-"""
+"""JetStream in clusters: the single holder, founding, the upgrade from one to the other, and disagreements."""
 import argparse
 import contextlib
 import os
@@ -292,13 +289,6 @@ def start(own, replicates):
         yield one
 
 
-@pytest.fixture
-def earlier():
-    if "MARTLET_EARLIER_SERVER" not in os.environ:
-        pytest.skip("MARTLET_EARLIER_SERVER is not set")
-    return own_kind(os.environ["MARTLET_EARLIER_SERVER"])
-
-
 def test_a_new_cluster_waits_for_all_its_servers(start):
     one = start("A")
     wait_for(lambda: "JetStream waits for its cluster: no answer from 127.0.0.1:" in one.log(), one.log)
@@ -394,42 +384,3 @@ def test_two_clusters_keep_their_routes_and_their_streams(start, own):
             wait_for(lambda node=node: "different JetStream clusters" in node.log(), node.log)
         mesh([*nodes, one, two])
         check_split(nodes[0], one, "different JetStream clusters")
-
-
-def restart_as(node, kind):
-    node.end()
-    node.command = [kind.command, *kind.flags]
-    node.start()
-
-
-def test_an_earlier_cluster_upgrades_and_rolls_back_until_it_has_replicas(start, own, earlier):
-    nodes = [start(name, earlier) for name in "ABC"]
-    healthy(nodes)
-    declare(nodes[0])
-    accepted(nodes[0], "S.x", b"kept")
-    holder = next(node for node in nodes if node.name == leader(nodes[0]))
-    order = [holder, *(node for node in nodes if node is not holder)]
-    for node in order[:2]:
-        restart_as(node, own)
-        healthy(nodes)
-    with Asker(holder.port) as client:
-        error = client.ask("$JS.API.STREAM.UPDATE.S", {"name": "S", "subjects": ["S.>"], "num_replicas": 3})["error"]
-        assert f"server {order[2].name} runs an earlier version" in error["description"]
-    for node, kind in (order[2], own), (holder, earlier), (holder, own):
-        restart_as(node, kind)
-        healthy(nodes)
-        assert not any(map(is_member, nodes))
-    assert declare(order[1], "UPDATE", replicas=3)["state"]["messages"] == 1
-    healthy(nodes)
-    assert all(map(is_member, nodes))
-
-
-def test_an_earlier_server_with_streams_beside_members(start, earlier):
-    nodes = [start(name) for name in "ABC"]
-    healthy(nodes)
-    declare(nodes[0])
-    with Configured(earlier, "D", top=STORE) as old:
-        declare(old)
-        old.reload(routes=[node.route_port for node in nodes])
-        mesh([*nodes, old])
-        check_split(nodes[0], old, "runs a JetStream of its own beside the replicated cluster")

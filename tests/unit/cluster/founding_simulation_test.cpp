@@ -139,7 +139,7 @@ class FoundingWorld {
     Pass(500);
   }
 
-  /// With `changes_stores`, stores also move, go back to 0.1.0, and fail to write.
+  /// With `changes_stores`, stores also move and fail to write.
   void Shake(int steps, bool changes_stores) {
     writes_fail_ = changes_stores;
     for (; steps > 0; --steps) {
@@ -147,7 +147,6 @@ class FoundingWorld {
       if (OneIn(cuts_one_in_)) DisconnectAny();
       if (const size_t i = Any(); OneIn(2) && !servers_[i].process) {
         servers_[i].moved |= changes_stores && OneIn(4);
-        servers_[i].is_earlier = changes_stores && OneIn(6);
         Start(i);
       }
       for (size_t i = 0; i < servers_.size(); ++i) Connect(Any(), Any());
@@ -223,7 +222,6 @@ class FoundingWorld {
     server.id = "process " + std::to_string(++processes_);
     server.process.emplace(server.disk, random_.Next());
     server.has_served = false;
-    if (server.is_earlier) return;
     server.owner.emplace(Ownership{.record = server.incarnations, .moved = server.moved},
                          server.process->record().store, random_.Next());
     if (server.disk.cluster != 0) server.owner->Check();
@@ -293,7 +291,6 @@ class FoundingWorld {
     IncarnationRecord incarnations;  // on the disk
     std::optional<IncarnationRecord> recording;
     bool moved = false;
-    bool is_earlier = false;  // it runs 0.1.0
     bool is_cut_off = false;
     bool has_served = false;
     std::optional<OwnerCheck> owner;

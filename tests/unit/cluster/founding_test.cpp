@@ -147,13 +147,13 @@ TEST_F(FoundingTest, StreamsOrAMissingNameKeepTheSingleHolder) {
   EXPECT_EQ(founding_.record(), StoreRecord{.store = 1});
 }
 
-TEST_F(FoundingTest, AWishThatAnOldServerRefusedIsForgotten) {
+TEST_F(FoundingTest, AWishThatANatsServerRefusedIsForgotten) {
   own_.has_streams = true;
   Meet("b");
-  Meet("c", Neighbour::Kind::kOld);
+  Meet("c", Neighbour::Kind::kForeign);
   founding_.Want();
   Pass(1000);
-  EXPECT_EQ(founding_.obstacle(), "server c runs an earlier version: upgrade it first");
+  EXPECT_EQ(founding_.obstacle(), "server c is a nats-server with JetStream");
   Meet("c");
   Pass(1000);
   EXPECT_FALSE(founding_.notice().asks);

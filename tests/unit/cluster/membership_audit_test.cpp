@@ -36,14 +36,12 @@ TEST(MembershipAudit, AreSentEveryTenSecondsToThoseWhoTakeThem) {
   EXPECT_EQ(a.TakeActions(), Lines{});
 }
 
-TEST(MembershipAudit, TellsTheVersionAfterAnUpgradeInPlaceAndTheWayBack) {
+TEST(MembershipAudit, TellsTheVersionAfterAnUpgradeInPlace) {
   WithBAndC a;
   a.Pass(10'000);
   EXPECT_NE(a.last_sent().find(R"("martlet_version":")"), std::string::npos);
   a.Hear(1, R"(INFO {"martlet_members":3,"martlet_sum":"00","martlet_version":"0.10.0"})");
   EXPECT_EQ(a.mesh().Members(0).front().software, "Martlet 0.10.0");
-  a.Hear(1, kOther);
-  EXPECT_EQ(a.mesh().Members(0).front().software, "Martlet 0.2.0");
 }
 
 TEST(MembershipAudit, TheSumIsTheSameWhoeverMakesIt) {

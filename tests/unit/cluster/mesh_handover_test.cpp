@@ -13,7 +13,8 @@ namespace {
 constexpr char kToB[] = "connect 127.0.0.1:21102";
 constexpr char kOfAAndB[] = "clients 127.0.0.1:21001 127.0.0.1:21002";
 constexpr char kVersionToB[] = "#1 > INFO members=2";
-constexpr char kHasStore[] = R"("martlet_checks":1,"martlet_store":"present")";
+constexpr char kHasStore[] =
+    R"("martlet_checks":1,"martlet_store":"present","martlet_version":"0.4.0")";
 constexpr auto kForUpgrade = proto::CloseReason::kServerShutdown;
 
 bool Has(const Lines& lines, const std::string& line) {

@@ -10,8 +10,8 @@
 namespace martlet::cluster {
 namespace {
 
-constexpr char kChecksField[] = R"("martlet_checks":1)";
-constexpr char kStoreFields[] = R"("martlet_checks":1,"martlet_store":"present")";
+constexpr char kStoreFields[] =
+    R"("martlet_checks":1,"martlet_store":"present","martlet_version":"0.4.0")";
 constexpr char kReady[] = R"(INFO {"martlet_streams":"ready"})";
 constexpr char kSome[] = R"(INFO {"martlet_streams":"some"})";
 constexpr char kNone[] = R"(INFO {"martlet_streams":"none"})";
@@ -53,7 +53,7 @@ TEST(StreamHost, WithStreamsItServesFromTheStart) {
   Server a({.some = true});
   EXPECT_EQ(a.Take(), (Lines{"streams here", "engine"}));
   EXPECT_TRUE(a.mesh().stream_host().decided);
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=some"});
 }
 
@@ -64,7 +64,7 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
   EXPECT_FALSE(a.mesh().stream_host().decided);
   a.Pass(1);
   EXPECT_EQ(a.Take(), (Lines{"streams here", "engine"}));
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   a.SetStreams(true);
   EXPECT_EQ(a.Take(), Lines{"#1 > INFO streams=some"});
@@ -72,7 +72,7 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
 
 TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
   Server a;
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kReady), (Lines{"streams on B", kOnB}));
   EXPECT_EQ(a.HearAndTake(1, kSome), Lines{"streams on B, remembered"});
   EXPECT_EQ(a.mesh().stream_host().elsewhere, "B");
@@ -86,7 +86,7 @@ TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
 
 TEST(StreamHost, ItTakesOverFromAServerThatHadNone) {
   Server a;
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   a.Hear(1, kReady);
   a.Closed(1, proto::CloseReason::kClientClosed);
   a.Take();
@@ -97,7 +97,7 @@ TEST(StreamHost, ItTakesOverFromAServerThatHadNone) {
 TEST(StreamHost, OfTwoWithoutStreamsTheSecondByItsIdGivesWay) {
   Server a;
   a.Pass(2000);
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kReady), Lines{});  // ID_A is before ID_B
   Settings settings = With({});
   settings.server_id = "ID_C";
@@ -105,7 +105,7 @@ TEST(StreamHost, OfTwoWithoutStreamsTheSecondByItsIdGivesWay) {
   Script c(settings);
   c.Start();
   c.Pass(2000);
-  AcceptFrom(c, 1, "B", kChecksField);
+  AcceptFrom(c, 1, "B", kStoreFields);
   c.Take();
   c.Hear(1, kReady);
   EXPECT_EQ(c.Take(), (Lines{"streams on B", kOnB, "#1 > INFO streams=none"}));
@@ -128,6 +128,18 @@ std::string NoticeOf(const StoreNotice& notice) {
 
 std::string OfMember(StoreId store, uint64_t cluster) {
   return NoticeOf({.sequence = 1, .store = store, .cluster = cluster, .replicates = true});
+}
+
+/// Store 2 of cluster 9. It serves, and has recorded the present incarnation of `a`.
+std::string OfFellow(Script& a, uint64_t sequence = 1) {
+  const IncarnationRecord& own = a.incarnations();
+  return NoticeOf({.sequence = sequence,
+                   .store = 2,
+                   .cluster = 9,
+                   .replicates = true,
+                   .copies = {.phase = StorePhase::kServing,
+                              .lineage = 2,
+                              .recorded = {{own.lineage, own.history.back()}}}});
 }
 
 // Whether C serves, with B connected and then silent for longer than any wait.
@@ -173,21 +185,11 @@ TEST(StreamHost, TwoWithStreamsKeepTheirRouteAndIgnoreEachOther) {
             (Lines{"[INF] The servers agree about JetStream again", "#1 pass on", "engine"}));
 }
 
-TEST(StreamHost, AnOldHolderHearsNothingThatMakesItCloseTheRoute) {
-  Server a({.some = true});
-  a.Take();
-  AcceptFrom(a, 1, "B", std::string(kChecksField) + R"(,"jetstream":true)");
-  EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
-  a.Hear(1, kSome);
-  EXPECT_EQ(a.TakeActions(), (Lines{"#1 withhold", "engine hears 0 links"}));
-  EXPECT_EQ(a.HearAndTake(1, kReady).back(), "#1 > INFO streams=some");
-}
-
 TEST(StreamHost, AServerWithoutJetStreamIgnoresTwoThatHaveStreams) {
   Script a(Plain());
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   a.Hear(1, kSome);
-  AcceptFrom(a, 2, "C", kChecksField);
+  AcceptFrom(a, 2, "C", kStoreFields);
   a.Take();
   a.Hear(2, kSome);
   EXPECT_EQ(a.Take(), Lines{});
@@ -196,7 +198,7 @@ TEST(StreamHost, AServerWithoutJetStreamIgnoresTwoThatHaveStreams) {
 TEST(StreamHost, AStreamThatWasMadeMeanwhileStays) {
   Server a;
   a.Pass(2000);
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kSome).front(), "streams on B, remembered");
   a.SetStreams(true);
   EXPECT_EQ(a.TakeActions(), (Lines{"streams here", "#1 withhold", "engine hears 0 links",
@@ -208,9 +210,8 @@ TEST(StreamHost, ItJoinsAMemberOnceThatIsDurable) {
   AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, OfMember(2, 9)), Lines{"save cluster 9"});
   a.RecordIsSaved();
-  // The second notice has its first incarnation.
-  EXPECT_EQ(a.TakeActions(),
-            (Lines{"join cluster 9", "engine #1 to 2", "#1 > INFO notice", "#1 > INFO notice"}));
+  EXPECT_EQ(a.TakeActions().front(), "join cluster 9");
+  EXPECT_EQ(a.HearAndTake(1, OfFellow(a, 2)).front(), "engine #1 to 2");
   EXPECT_TRUE(a.mesh().stream_host().member);
   a.Closed(1, proto::CloseReason::kClientClosed);
   EXPECT_EQ(a.TakeActions().front(), "engine");
@@ -232,7 +233,7 @@ TEST(StreamHost, FramesAvoidASystemRouteThatBothHaveDialledAtOnce) {
     const std::string pooled = std::string(kPool) + "," + kStoreFields;
     const std::string dedicated = pooled + R"(,"route_account":"$SYS")";
     AcceptFrom(a, 1, "B", pooled);
-    a.Hear(1, OfMember(2, 9));
+    a.Hear(1, OfFellow(a));
     a.Take();
     AcceptFrom(a, 2, "B", dedicated);
     EXPECT_EQ(engine(), Lines{"engine #2 to 2"});
@@ -248,7 +249,7 @@ TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
   Server a({.store = {.store = 1, .cluster = 9}});
   a.Pass(OwnerCheck::kAloneMs);
   AcceptFrom(a, 1, "B", kStoreFields);
-  a.Hear(1, OfMember(2, 9));
+  a.Hear(1, OfFellow(a));
   AcceptFrom(a, 2, "C", kStoreFields);
   a.Take();
   a.Hear(2, OfMember(3, 8));
@@ -256,14 +257,38 @@ TEST(StreamHost, MembersHearOnlyEachOtherBesideAnotherCluster) {
   EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with(R"("A" and "C" are members of diff)"));
 }
 
-TEST(StreamHost, AMemberMakesAnOldServerStandAside) {
+TEST(StreamHost, AMemberMakesABuildWithoutReplicationStandAside) {
   Server a({.store = {.store = 1, .cluster = 9}});
   a.Pass(OwnerCheck::kAloneMs);
-  AcceptFrom(a, 1, "B", kChecksField);
+  AcceptFrom(a, 1, "B", kStoreFields);
+  a.Hear(1, NoticeOf({.sequence = 1, .store = 2}));
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   EXPECT_EQ(a.mesh().stream_host().conflict, "");
   a.Hear(1, kSome);
   EXPECT_TRUE(a.mesh().stream_host().conflict.starts_with(R"("B" runs a JetStream of its own)"));
+}
+
+TEST(StreamHost, AMemberBeforeThePreviousReleaseIsRefusedUntilItsUpgrade) {
+  Server a({.store = {.store = 1, .cluster = 9}});
+  a.Pass(OwnerCheck::kAloneMs);
+  a.Take();
+  AcceptFrom(a, 1, "B",
+             R"("martlet_checks":1,"martlet_store":"present","martlet_version":"0.3.0")");
+  a.Hear(1, OfFellow(a));
+  EXPECT_EQ(a.mesh().stream_host().conflict,
+            R"(JetStream does not work with "B", which runs Martlet 0.3.0. Upgrade all servers to )"
+            "0.4.0 first, and then to this release");
+  const Lines refused = a.Take();
+  for (const char* const line : {"#1 withhold", "engine hears 0 links"})
+    EXPECT_EQ(std::ranges::count(refused, line), 1) << line;
+  for (const char* const line : {"engine #1 to 2", "#1 > INFO notice"})
+    EXPECT_EQ(std::ranges::count(refused, line), 0) << line;
+
+  const Lines admitted = a.HearAndTake(
+      1, R"(INFO {"martlet_members":2,"martlet_sum":"00","martlet_version":"0.4.0"})");
+  EXPECT_EQ(a.mesh().stream_host().conflict, "");
+  for (const char* const line : {"#1 pass on", "engine #1 to 2", "#1 > INFO notice"})
+    EXPECT_EQ(std::ranges::count(admitted, line), 1) << line;
 }
 
 TEST(StreamHost, ANewClusterNamesWhomItWaitsFor) {
@@ -284,8 +309,7 @@ TEST(StreamHost, ANewClusterNamesWhomItWaitsFor) {
 /// Member 2, which has recorded that incarnation of store 1.
 std::string OfWitness(uint64_t sequence, std::optional<Incarnation> recorded) {
   StoreNotice notice = {.sequence = sequence, .store = 2, .cluster = 9, .replicates = true};
-  notice.copies = {.is_witness = true,
-                   .phase = StorePhase::kServing,
+  notice.copies = {.phase = StorePhase::kServing,
                    .lineage = 2,
                    .history = {{.number = 1, .token = 7}},
                    .testimony = {{"ID_A", Testimony::kClear}}};
@@ -320,28 +344,6 @@ TEST(StreamHost, AWitnessThatCannotRecordGetsNoFramesAndDelaysAStartOnlyBriefly)
   EXPECT_FALSE(Contains(a.Take(), "engine #1 to 2"));
 }
 
-TEST(StreamHost, AMemberWaitsWhileAnEarlierVersionIsConnectedWithItsStore) {
-  Server a({.store = {.store = 1, .cluster = 9}});
-  AcceptFrom(a, 1, "B", kStoreFields);
-  a.Hear(1, OfMember(1, 9));
-  a.Pass(60'000);
-  EXPECT_TRUE(Contains(a.Take(), "streams stop"));
-  EXPECT_NE(a.mesh().stream_host().conflict.find("an earlier version"), std::string::npos);
-  a.Closed(1, proto::CloseReason::kClientClosed);
-  EXPECT_TRUE(Contains(a.Take(), "join cluster 9"));
-}
-
-TEST(StreamHost, AnEarlierVersionThatStaysConnectedIsTheOriginal) {
-  Server a({.store = {.store = 1, .cluster = 9}});
-  AcceptFrom(a, 1, "B", kStoreFields);
-  a.Hear(1, OfMember(1, 9));
-  a.Pass(120'000);
-  a.Closed(1, proto::CloseReason::kClientClosed);
-  a.Pass(60'000);
-  EXPECT_FALSE(a.mesh().stream_host().member);
-  EXPECT_TRUE(a.incarnations().outdated);
-}
-
 TEST(StreamHost, ItRemembersWhoHasThem) {
   Server a({.elsewhere = "B"});
   a.Pass(1000);
@@ -350,9 +352,9 @@ TEST(StreamHost, ItRemembersWhoHasThem) {
       Lines{"[WRN] JetStream waits for server B, which has the streams of this cluster. If it "
             "is gone for good, run 'confirm /js --without-missing' and restart this server: "
             "the cluster then begins without streams"});
-  AcceptFrom(a, 1, "C", kChecksField);
+  AcceptFrom(a, 1, "C", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kReady), Lines{});  // who has not heard of them
-  AcceptFrom(a, 2, "B", kChecksField);
+  AcceptFrom(a, 2, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(2, kSome), Lines{});
   EXPECT_EQ(a.mesh().stream_host().waiting, "");
   EXPECT_EQ(a.HearAndTake(2, kNone), Lines{});
