@@ -40,13 +40,6 @@ std::string RecordMessage(SessionRecord& record, size_t bytes_max) {
   SessionRecord stored = record.is_split ? WithOnlySharedFilters(record) : record;
   stored.obsolete = record.obsolete;
   stored.sent = record.sent;
-  if (record.is_split) {
-    for (const auto& [key, consumer] : record.consumers)
-      stored.logged_consumers.push_back(consumer.name);
-    // With room for base64.
-    if (std::string full = Encode(stored); full.size() <= bytes_max / 3 * 2) return full;
-    stored.logged_consumers.clear();
-  }
   std::string text = Encode(stored);
   if (text.size() <= bytes_max) return text;
   stored.sent.reset();

@@ -22,7 +22,7 @@ bool ApplyLogEntry(std::string_view json, uint64_t number, SessionRecord& record
 /// snapshot. If it exceeds one message, it is split: the snapshot begins the new log with all
 /// filters, and the record keeps only the shared ones, which sweepers need.
 ///
-/// Release 0.2.0 and nats-server read only the record. So a session that fits into it uses its log
+/// nats-server reads only the record. So a session that fits into it uses its log
 /// only for small changes in quick succession, once they have spent an allowance.
 class SessionLog {
  public:

@@ -71,15 +71,12 @@ void WriteConsumerStates(const SessionRecord& record, json::Writer& json) {
   json.EndObject();
 }
 
-// Release 0.2.0 cannot read the filters of a split session, so it is shown a clean one that is
-// never due. Its sweepers leave that alone. If the client comes to it, it deletes the consumers and
-// says that no session is present.
+// `actual` marks a split session. The members before it are part of the stored format, and say that
+// it is never due.
 void WriteSplitLifetime(const SessionRecord& record, json::Writer& json) {
   json.Member("disconnected", kRecordTimeMax);
   json.Member("expiry", 0);
-  std::vector<std::string> names = record.obsolete;
-  names.insert(names.end(), record.logged_consumers.begin(), record.logged_consumers.end());
-  json.OptionalList("obsolete", names);
+  json.OptionalList("obsolete", record.obsolete);
   json.Key("actual");
   json.BeginObject();
   json.Member("disconnected", record.disconnected_ms);
@@ -232,10 +229,8 @@ void ReadSplitLifetime(const json::Value& object, SessionRecord& record) {
     if (name == "log" && IsConsumerName(std::string(kLogMarker).append(value.text)))
       record.log = value.text;
     if (name != "obsolete") return;
-    std::vector<std::string>& names = record.obsolete;
-    const auto in_use = names.begin() + Clamped<ptrdiff_t>(value, std::ssize(names));
-    record.logged_consumers.assign(in_use, names.end());
-    names.erase(in_use, names.end());
+    // Up to 0.4.0, the consumers that are in use follow the obsolete ones.
+    record.obsolete.resize(Clamped<size_t>(value, std::ssize(record.obsolete)));
   });
 }
 

@@ -78,9 +78,8 @@ struct SessionRecord {
 
   std::string log;  // the name of the log that continues it (session_log.h); empty: there is none
   uint64_t log_entries = 0;
-  bool is_split = false;                      // its filters are in that log
-  std::vector<std::string> logged_consumers;  // if so, their names, for release 0.2.0 to delete
-  std::set<std::string> changed;              // the keys of filters, since the last save
+  bool is_split = false;          // its filters are in that log
+  std::set<std::string> changed;  // the keys of filters, since the last save
 
   /// The keys of all shared filters with QoS that it has, or has left.
   std::vector<std::string> SharedFilters() const;

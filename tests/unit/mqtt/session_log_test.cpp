@@ -52,7 +52,6 @@ class MqttSessionLog : public testing::Test {
     SessionRecord loaded = DecodeSessionRecord(stream_.at("")).value();
     for (uint64_t i = 0; stream_.contains(LogEntrySuffix(loaded, i)); ++i)
       EXPECT_TRUE(ApplyLogEntry(stream_.at(LogEntrySuffix(loaded, i)), i, loaded));
-    loaded.logged_consumers.clear();
     return loaded;
   }
 
@@ -104,19 +103,12 @@ TEST_F(MqttSessionLog, LargeAndOccasionalChangesGoToTheRecord) {
   EXPECT_EQ(stream_.size(), 1U);
 }
 
-TEST_F(MqttSessionLog, AnEarlierReaderNeitherResumesNorSweepsASplitSession) {
-  for (int i = 0; i < 30; ++i) Toggle(std::to_string(i));
-  Toggle("$share.g.t");
-  record_.disconnected_ms = 1;
-  Save(3000);
-  // As a sweeper saves it again.
-  std::string text = Encode(DecodeSessionRecord(stream_.at("")).value());
-  text.replace(text.find("actual"), 1, "_");
-  SessionRecord seen = DecodeSessionRecord(text).value();
-  EXPECT_EQ(seen.expiry_s, 0U);
-  EXPECT_EQ(seen.ConsumerNames(), record_.ConsumerNames());
-  EXPECT_EQ(seen.SharedFilters(), record_.SharedFilters());
-  EXPECT_FALSE(Sweep(seen, int64_t{1} << 50, true, 60).saves);
+TEST_F(MqttSessionLog, ConsumersThatThePreviousReleaseListsAreNotObsolete) {
+  const SessionRecord read =
+      DecodeSessionRecord(
+          R"({"id":"d","martlet":{"obsolete":["old","used"],"actual":{"obsolete":1,"log":"l"}}})")
+          .value();
+  EXPECT_EQ(read.obsolete, std::vector<std::string>{"old"});
 }
 
 TEST(MqttQosHistory, SkipsOnlyStoredMessagesWithQos0) {
