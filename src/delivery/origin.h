@@ -81,8 +81,7 @@ constexpr bool IsFromLeaf(Origin origin) {
 inline constexpr std::string_view kForClientsOnly = "! !";
 /// The same for Message::is_private, in front of that.
 inline constexpr std::string_view kPrivateMark = "? ?";
-/// The same for Message::is_in_transfer. It comes last, because 0.1.0 looks for the others in
-/// front.
+/// The same for Message::is_in_transfer. It comes last.
 inline constexpr std::string_view kTransferMark = "^ ^";
 
 /// In front of its group, a message that a server has passed on has this, the receiver's rank, a

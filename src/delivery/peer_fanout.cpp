@@ -222,7 +222,7 @@ bool PeerFanout::TakePassedOnMark(std::string_view& queues, Source& source) {
   uint32_t rank = 0;
   const char* const colon = std::from_chars(mark.begin() + 1, mark.end(), rank).ptr;
   if (rank == 0) return false;
-  uint8_t links = kPassedLinksMax;  // 0.2.0 does not count them
+  uint8_t links = kPassedLinksMax;
   if (colon != mark.end()) std::from_chars(colon + 1, mark.end(), links);
   const bool is_routed = IsRouted(source.origin);
   source.passed_rank = is_routed ? rank : kLowestRank;

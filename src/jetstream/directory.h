@@ -83,9 +83,6 @@ class Directory {
   using IdsByShard = std::array<std::vector<std::string>, kShardsMax>;
   std::vector<std::string> TakeIds(unsigned shard, const std::function<void(IdsByShard&)>& find);
 
-  /// A shard has closed its files, leaving nothing that needs a later format or not. Returns true
-  /// for the last one if all have.
-  bool NoteClosed(bool cleanly) { return cleanly && ++cleanly_closed_ == shards_; }
   /// Returns true for the last shard whose Raft log is closed.
   bool NoteLogClosed() { return ++closed_logs_ == shards_; }
   /// Whether a Raft log may begin a write beside its others: one of all shards in a millisecond.
@@ -113,9 +110,8 @@ class Directory {
   std::atomic<size_t> accounts{0};  // with JetStream
   std::atomic<unsigned> loaded_shards{0};
   std::atomic<int64_t> closed_streams{0};
-  std::atomic<bool> told_streams{false};      // the cluster knows that there are some
-  std::atomic<bool> closed_offloaded{false};  // a stream that needs store format 9
-                                              // Open ones, of all streams.
+  std::atomic<bool> told_streams{false};  // the cluster knows that there are some
+  // Open ones, of all streams.
   std::atomic<size_t> atomic_batches{0};
   std::atomic<size_t> fast_batches{0};
 
@@ -141,7 +137,6 @@ class Directory {
   ShardAgreement agreement_;
   std::optional<std::once_flag> ids_found_{std::in_place};
   IdsByShard ids_;
-  std::atomic<unsigned> cleanly_closed_{0};
   std::atomic<unsigned> closed_logs_{0};
   std::atomic<int64_t> parallel_write_ms_{0};
   LogPlacement log_placement_;

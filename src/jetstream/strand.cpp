@@ -270,9 +270,8 @@ void Strand::Turn() {
   if (on_closed_) {
     tasks.clear();
     closed_ = true;
-    const bool cleanly = commits->Close();
-    if (offload != nullptr && offload->needs_format()) engine.directory.closed_offloaded = true;
-    std::exchange(on_closed_, nullptr)(cleanly);
+    commits->Close();
+    std::exchange(on_closed_, nullptr)();
   }
   EndTurn(tasks_go_on);
 }

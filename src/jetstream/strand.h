@@ -75,9 +75,8 @@ class Strand final : public Context {
   void ExpectFiles() { expects_files_ = true; }
   bool uses_disk() const;
 
-  /// In a turn: makes this the last one. It ends with all files synced, and a call of `done` with
-  /// whether that has worked.
-  void Close(std::function<void(bool)> done) { on_closed_ = std::move(done); }
+  /// In a turn: makes this the last one. It ends with all files synced, and a call of `done`.
+  void Close(std::function<void()> done) { on_closed_ = std::move(done); }
   bool is_closed() const { return closed_; }
 
   /// See EngineHandover::Release().
@@ -126,7 +125,7 @@ class Strand final : public Context {
   uint64_t input_rounds_ = 0;
   absl::flat_hash_set<std::pair<uint64_t, unsigned>> paused_;  // connections and their shards
   bool expects_files_ = false;
-  std::function<void(bool)> on_closed_;
+  std::function<void()> on_closed_;
   bool closed_ = false;
   bool stays_ = false;
   bool takes_input_first_ = false;

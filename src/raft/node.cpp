@@ -83,11 +83,11 @@ void Node::ForgetAllBut(const std::vector<GroupId>& groups) {
   AskForFlush();
 }
 
-// If it fails, MergeLogs() does the work from the files.
-void Node::CompactLog() {
+// If it fails, the log is as after a kill.
+void Node::SealLog() {
   CHECK(!is_writing());
   if (log_ == nullptr) return;
-  (void)(relay_.shards() > 1 || log_->needs_compaction() ? log_->Compact() : log_->Seal());
+  (void)log_->Seal();
 }
 
 Group* Node::FindGroup(GroupId id) {
@@ -113,13 +113,6 @@ void Node::OnFrame(std::string_view frame) {
   auto records = head ? ParseRecords(frame.substr(FrameHead::kBytes)) : std::nullopt;
   if (!records) {
     ++counters_.malformed_frames;
-    return;
-  }
-  if (surroundings_.Refuses(head->from)) {
-    for (const Record& record : *records) {
-      if (const auto* note = std::get_if<std::string_view>(&record))
-        surroundings_.OnNote(head->from, *note);
-    }
     return;
   }
   const auto wakes = std::ranges::count_if(*records, [](const Record& record) {

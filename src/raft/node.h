@@ -57,8 +57,6 @@ class Surroundings {
   virtual bool Send(ServerId to, std::string_view frame, const base::SharedView& tail) = 0;
   /// What another node has given to SendNote(). The bytes are borrowed.
   virtual void OnNote(ServerId from, std::string_view note) = 0;
-  /// Of such a server only the notes are taken, and it counts as silent.
-  virtual bool Refuses(ServerId /*server*/) { return false; }
   /// To Node::OnRelay() of another shard of this server, in order.
   virtual void Relay(unsigned /*shard*/, RelayBatch&& /*batch*/) {}
   /// Node::Flush() has something to do.
@@ -107,9 +105,9 @@ class Node {
   void Forget(GroupId group, MemberId member);
   /// Forgets the members in the log that are not open, except those of these groups.
   void ForgetAllBut(const std::vector<GroupId>& groups);
-  /// After the last checkpoints, so that MergeLogs() has little to do. It waits for the disk.
+  /// After the last checkpoints of a clean stop. It waits for the disk.
   /// REQUIRES: no Write() is under way, and none follows.
-  void CompactLog();
+  void SealLog();
 
   void OnFrame(std::string_view frame);
   /// That server is alive, but frames to or from it wait behind a slow transfer. For the next few

@@ -33,7 +33,6 @@ class PayloadFiles {
   PayloadFiles(store::Disk& disk, std::string directory)
       : disk_(disk), directory_(std::move(directory)) {}
 
-  bool empty() const { return files_.empty(); }
   /// A name in the directory, which may be that of any other file.
   void OnFound(std::string_view name);
   /// The file counts as present, since its segment needs the format for it.

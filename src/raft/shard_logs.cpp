@@ -69,7 +69,10 @@ class Distribution {
   }
 
   bool Perform() { return Copy() && Forget(); }
-  SharedLog& first() { return *logs_.at(0); }
+  bool SyncHeld() {
+    return std::ranges::all_of(
+        logs_, [](const auto& one) { return one.second->Seal() && one.second->held().Remove(); });
+  }
 
  private:
   struct Move {
@@ -155,22 +158,13 @@ std::optional<GroupShards> DistributeLogs(store::Disk& disk, unsigned shards, Sh
   return distribution.Perform() ? std::optional(std::move(unknown)) : std::nullopt;
 }
 
-bool MergeLogs(store::Disk& disk, uint64_t seed) {
-  const std::optional<store::Format> format = store::ReadFormat(disk);
-  if (!format || !NoticeLostCache(disk, seed)) return false;
+bool EndHolding(store::Disk& disk, uint64_t seed) {
+  if (!NoticeLostCache(disk, seed)) return false;
   std::optional<CacheRecord> record = CacheRecord::Load(disk);
-  if (!record) return false;
-  if (*format < store::Format::kRaftFiles && !record->holds) return true;
+  if (!record || !std::exchange(record->holds, false)) return record.has_value();
   Distribution distribution(disk, 1);
-  if (!distribution.Load(seed)) return false;
-  distribution.Plan([](GroupId) { return std::optional(0U); });
-  SharedLog& log = distribution.first();
-  if (!distribution.Perform() || (log.needs_compaction() && !log.Compact())) return false;
-  if (std::exchange(record->holds, false) &&
-      !(log.Seal() && log.held().Remove() && store::SetHeldFormat(disk, false) &&
-        record->Save(disk)))
-    return false;
-  return store::LowerFormatToMember(disk);
+  return distribution.Load(seed) && distribution.SyncHeld() && store::SetHeldFormat(disk, false) &&
+         record->Save(disk);
 }
 
 }  // namespace martlet::raft

@@ -35,8 +35,8 @@ bool NoticeLostCache(store::Disk& disk, uint64_t seed);
 std::optional<GroupShards> DistributeLogs(store::Disk& disk, unsigned shards, ShardOfGroup shard_of,
                                           uint64_t seed);
 
-/// Leaves one log without payload files or held entries, and lowers the format of the store, so
-/// that 0.1.0 can read it. False: the disk says why.
-bool MergeLogs(store::Disk& disk, uint64_t seed);
+/// At a clean stop. Syncs the held entries of all logs, so that the page cache may be lost without
+/// a Doubt. False: the disk says why.
+bool EndHolding(store::Disk& disk, uint64_t seed);
 
 }  // namespace martlet::raft

@@ -84,11 +84,6 @@ class SharedLog {
   void AssumeUnknownMembers();
   /// Whether Load() has met records of members that are forgotten.
   bool has_stale_records() const { return has_stale_records_; }
-  bool has_payload_files() const { return !payloads_.empty(); }
-  /// Whether the store's format can be lowered only after Compact().
-  bool needs_compaction() const {
-    return has_payload_files() || std::ranges::any_of(segments_, &Segment::has_overlap);
-  }
   /// Write(), and an empty batch, so that damage to the last one cannot pass for a torn write.
   bool Seal();
   /// Leaves only the votes, and the entries behind the checkpoints. No payload file is made again.
@@ -104,7 +99,6 @@ class SharedLog {
     uint64_t first_batch = 0;
     uint64_t bytes = 0;
     uint64_t payload_bytes = 0;
-    bool has_overlap = false;
   };
   // It counts once it and all before it are durable.
   struct Batch {

@@ -136,7 +136,6 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
     if (batch->number != next_batch_ && !repeats) break;
     if (place.offset == 0) segment.first_batch = batch->number;
     next_batch_ = batch->number + 1;
-    segment.has_overlap |= batch->overlap > 0;
     replay.durable_below = batch->durable_below();
     std::erase_if(replay.in_doubt, [&](const Replay::Record& one) {
       return one.batch < batch->durable_below() || one.batch >= batch->number;
@@ -152,7 +151,6 @@ bool SharedLog::LoadSegment(uint64_t number, Replay& replay) {
     if (!later) continue;
     // One that has overtaken the missing batch was never confirmed.
     replay.damaged = later->number <= next_batch_ || later->durable_below() > next_batch_;
-    segment.has_overlap = true;
   }
   return true;
 }

@@ -127,7 +127,6 @@ bool SharedLog::WriteBatch(Batch& batch) {
   const uint64_t overlap = batch.overlap = batches_.size() - 1;
   const uint64_t offset = overlap == 0 ? segment.bytes : batches_[overlap - 1].end;
   CHECK(offset % store::kPageBytes == 0);
-  segment.has_overlap |= overlap > 0;
   std::string pages = std::exchange(encoded_, {});
   EncodeBatch(next_batch_ + overlap, batch.records, {secret_, segment.number, offset},
               disk_.cipher(), pages, overlap);

@@ -1,5 +1,6 @@
 #include "store/store_format.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -41,13 +42,6 @@ bool ChangeStoredFormat(Disk& disk, Change change) {
   });
 }
 
-// `choose` gets the present format and returns the wanted one.
-template <class Choose>
-bool ChangeFormat(Disk& disk, Choose choose) {
-  return ChangeStoredFormat(disk,
-                            [&](StoredFormat& stored) { stored.format = choose(stored.format); });
-}
-
 }  // namespace
 
 std::optional<Format> ParseFormat(std::string_view text) {
@@ -73,24 +67,8 @@ bool SetHeldFormat(Disk& disk, bool holds) {
 }
 
 bool RaiseFormat(Disk& disk, Format format) {
-  return ChangeFormat(disk, [&](Format present) { return present < format ? format : present; });
-}
-
-bool LowerFormat(Disk& disk) {
-  return ChangeFormat(
-      disk, [](Format present) { return present >= Format::kEncoded ? present : Format::kPlain; });
-}
-
-bool LowerFormatAfterRecall(Disk& disk) {
-  return ReadFormat(disk) != Format::kOffloaded ||
-         ChangeFormat(disk, [](Format) { return Format::kQueues; });
-}
-
-bool LowerFormatToMember(Disk& disk) {
-  return ChangeFormat(disk, [](Format present) {
-    if (present == Format::kParallelWrites) return Format::kQueues;
-    return present == Format::kRaftFiles ? Format::kMember : present;
-  });
+  return ChangeStoredFormat(
+      disk, [&](StoredFormat& stored) { stored.format = std::max(stored.format, format); });
 }
 
 }  // namespace martlet::store

@@ -15,7 +15,6 @@
 #include "jetstream/supercluster/requests.h"
 #include "jetstream/supercluster/supercluster.h"
 #include "jetstream/upgrade/keep_memory.h"
-#include "store/store_format.h"
 #include "subject/supercluster.h"
 
 namespace martlet::jetstream {
@@ -347,8 +346,7 @@ void Engine::Stop() {
 void Engine::Close() {
   if (std::exchange(context_.closes, true)) return;
   context_.awaiting.WakeAll();
-  const auto on_closed = [this](bool cleanly) {
-    closed_cleanly_ &= cleanly;
+  const auto on_closed = [this] {
     if (--unclosed_ > 0) return;
     CloseJournal();
     closed_ = true;
@@ -364,9 +362,9 @@ void Engine::Close() {
     strand.Post([on_closed](Strand& own) {
       if (!own.engine.is_held) return own.Close(on_closed);
       for (const std::unique_ptr<Task>& task : own.tasks) task->Interrupt();
-      own.Close([on_closed, &own](bool cleanly) {
+      own.Close([on_closed, &own] {
         KeepMemory(own);
-        on_closed(cleanly);
+        on_closed();
       });
     });
   });
@@ -374,15 +372,8 @@ void Engine::Close() {
 
 void Engine::CloseJournal() {
   if (context_.disk == nullptr) return;
-  if (cluster_ != nullptr) closed_cleanly_ &= cluster_->raft().CloseLog();
-  Directory& directory = context_.directory;
-  const bool cleanly = keeper_.Close() && closed_cleanly_;
-  // No checkpoint ends with changes now, so earlier releases can open the store again.
-  if (!context_.is_held && directory.NoteClosed(cleanly) && directory.closed_streams == 0 &&
-      directory.offline().size() == 0) {
-    (void)store::LowerFormat(*context_.disk);
-    if (!directory.closed_offloaded) (void)store::LowerFormatAfterRecall(*context_.disk);
-  }
+  if (cluster_ != nullptr) cluster_->raft().CloseLog();
+  keeper_.Close();
 }
 
 }  // namespace martlet::jetstream

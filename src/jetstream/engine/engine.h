@@ -158,7 +158,6 @@ class Engine {
   bool stops_ = false;
   size_t unsettled_ = 0;  // streams that have not followed SetAccounts() or Stop() yet
   size_t unclosed_ = 0;
-  bool closed_cleanly_ = true;
   bool closed_ = false;
 };
 

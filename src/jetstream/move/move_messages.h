@@ -66,7 +66,7 @@ struct MoveEnd {
   uint64_t messages = 0;
   std::vector<ConsumerRecord> consumers = {};
   std::vector<SourceRecord> sources = {};
-  std::optional<std::vector<uint64_t>> handled = {};  // only 0.3.0 uses it
+  std::optional<std::vector<uint64_t>> handled = {};  // unused, but it keeps its place
   std::string batches = {};                           // the open ones, as for an upgrade
 
   template <class F, class Self>

@@ -271,8 +271,6 @@ std::string MetaError(Cluster& cluster) {
   const ShardStatus all = cluster.status().ServerStatus();
   if (!all.disk_failure.empty()) return "JetStream cannot write to its disk: " + all.disk_failure;
   if (all.disk_hangs) return "JetStream waits for its disk";
-  if (std::string why = cluster.servers().WhyTooOld(); !why.empty() && meta.leader() == 0)
-    return why;
   if (std::string why = cluster.status().WhyKeptOut(); !why.empty()) return why;
   const ServerRecord* const own = cluster.state().FindServer(cluster.self());
   if (own != nullptr && own->run == cluster.run() && cluster.rejoin().is_outside())

@@ -165,7 +165,7 @@ void NoteRouter::OnNote(ServerId from, std::string_view bytes) {
   std::optional<Note> note = ReadNote(bytes);
   if (!note) {
     ++malformed_;
-  } else if (!cluster_.servers().IsTooOld(from) || std::holds_alternative<note::Status>(*note)) {
+  } else {
     Dispatch(from, *std::move(note));
   }
 }

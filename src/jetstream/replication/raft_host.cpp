@@ -85,8 +85,6 @@ void RaftHost::ReportFailure() {
       "JetStream cannot write its Raft log and tries again every second: " + failure);
 }
 
-bool RaftHost::Refuses(raft::ServerId server) { return cluster_.servers().IsTooOld(server); }
-
 void RaftHost::WantFlush() {
   wants_flush_ = true;
   engine_.host.WantWork();
@@ -96,15 +94,13 @@ void RaftHost::Close() {
   while (writer_.has_ready() || holder_.has_ready() || preparer_.has_ready()) ResumeWrite();
 }
 
-bool RaftHost::CloseLog() {
+void RaftHost::CloseLog() {
   while (node_->is_writing() || holder_.busy() + preparer_.busy() > 0) written_.Wait();
-  if (cluster_.is_started()) node_->CompactLog();
-  if (!engine_.directory.NoteLogClosed() || raft::MergeLogs(*engine_.disk, engine_.random.Next()))
-    return true;
-  engine_.host.Report(
-      base::LogLevel::kWarning,
-      "JetStream leaves its store in a format that 0.1.0 cannot open: " + engine_.disk->error());
-  return false;
+  if (cluster_.is_started()) node_->SealLog();
+  if (!engine_.directory.NoteLogClosed() || raft::EndHolding(*engine_.disk, engine_.random.Next()))
+    return;
+  engine_.host.Report(base::LogLevel::kWarning,
+                      "JetStream cannot close its Raft logs: " + engine_.disk->error());
 }
 
 void RaftHost::OnNote(ServerId from, std::string_view bytes) {

@@ -37,15 +37,13 @@ class RaftHost final : private raft::Surroundings {
   void WantFlush() override;
   /// Lets a write go as far as it can.
   void Close();
-  /// After the last checkpoints. The last shard leaves a store that 0.1.0 can open. It waits for
-  /// the disk. False: that has failed.
-  bool CloseLog();
+  /// After the last checkpoints. It waits for the disk.
+  void CloseLog();
 
  private:
   bool Send(raft::ServerId to, std::string_view frame, const base::SharedView& tail) override {
-    return !Refuses(to) && engine_.host.SendFrame(to, frame, tail);
+    return engine_.host.SendFrame(to, frame, tail);
   }
-  bool Refuses(raft::ServerId server) override;
   void OnNote(raft::ServerId from, std::string_view bytes) override;
   void Relay(unsigned shard, raft::RelayBatch&& batch) override;
   void WantWrite() override {

@@ -4,7 +4,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/go_text.h"
 #include "jetstream/account.h"
 #include "jetstream/replication/cluster.h"
 #include "jetstream/replication/replica/replica.h"
@@ -141,53 +140,13 @@ Placer ServerRoster::MakePlacer(std::set<ServerId> online) const {
 
 void ServerRoster::SetReachable(const std::vector<ServerId>& servers) {
   if (!cluster_.team().is_first()) return;
-  Routes next;
-  for (const ServerId server : servers) {
-    if (const auto old = too_old_.find(server); old != too_old_.end()) {
-      next.too_old.insert(*old);
-    } else {
-      next.reachable.push_back(server);
-    }
-  }
-  ShareRoutes(std::move(next));
+  FollowRoutes(servers);
+  cluster_.team().Share([servers](Cluster& other) { other.servers().FollowRoutes(servers); });
 }
 
-void ServerRoster::ShareRoutes(Routes routes) {
-  FollowRoutes(routes);
-  cluster_.team().Share(
-      [routes = std::move(routes)](Cluster& other) { other.servers().FollowRoutes(routes); });
-}
-
-bool ServerRoster::CheckRelease(ServerId from, const note::Status& status) {
-  const bool is_too_old = !status.sends_receipts;
-  if (is_too_old == IsTooOld(from)) return !is_too_old;
-  Routes next = routes();
-  if (is_too_old) {
-    std::erase(next.reachable, from);
-    next.too_old[from] = status.server.name;
-  } else {
-    next.reachable.push_back(from);
-    next.too_old.erase(from);
-  }
-  ShareRoutes(std::move(next));
-  if (is_too_old) engine_.host.Report(base::LogLevel::kError, WhyTooOld());
-  return !is_too_old;
-}
-
-std::string ServerRoster::WhyTooOld() const {
-  std::string names;
-  for (const auto& [id, name] : too_old_)
-    names += (names.empty() ? "" : ", ") + base::GoQuote(name);
-  if (names.empty()) return {};
-  return "JetStream does not replicate with " + names +
-         ": releases before Martlet 0.3.0 are too old for this one. Upgrade all servers to 0.3.0 "
-         "first, and then to this release";
-}
-
-void ServerRoster::FollowRoutes(const Routes& routes) {
-  too_old_ = routes.too_old;
+void ServerRoster::FollowRoutes(const std::vector<ServerId>& servers) {
   std::map<ServerId, uint64_t> reachable;
-  for (const ServerId server : routes.reachable) {
+  for (const ServerId server : servers) {
     const auto known = reachable_.find(server);
     reachable[server] = known != reachable_.end() ? known->second : engine_.timers.now();
     if (known == reachable_.end() && server != cluster_.self() && cluster_.is_started())
@@ -211,9 +170,8 @@ void ServerRoster::FollowRoutes(const Routes& routes) {
 }
 
 void ServerRoster::OnStatus(ServerId from, note::Status status) {
-  const bool has_route = from == cluster_.self() || IsReachable(from) || IsTooOld(from);
+  const bool has_route = from == cluster_.self() || IsReachable(from);
   if (status.server.id() != from || !has_route) return;
-  if (cluster_.team().is_first() && !CheckRelease(from, status)) return;
   if (cluster_.team().is_first() && cluster_.team().has_others()) {
     const auto shared = std::make_shared<const note::Status>(status);
     cluster_.team().Share(
@@ -280,11 +238,6 @@ bool ServerRoster::RescuesUnasked(const Assignment& stream) const {
     if (const note::Status* const status = StatusOf(id)) peers.push_back(status);
   }
   return MayRescueUnasked(stream, peers, engine_.settings.options.confirm_stores);
-}
-
-bool ServerRoster::AllRecordRequests() const {
-  return std::ranges::all_of(reachable_, [this](auto& one) { return StatusOf(one.first); }) &&
-         std::ranges::all_of(statuses_, [](auto& one) { return one.second.records_requests; });
 }
 
 base::MemoryLevel ServerRoster::MemoryLevelOf(GroupId group, const raft::Members& members) const {

@@ -45,17 +45,11 @@ class ServerRoster {
   const std::map<ServerId, note::Status>& statuses() const { return statuses_; }
   /// As far as it has told; `group` may be 0.
   bool CanLead(ServerId server, GroupId group) const;
-  /// Its status is that of a release before 0.3.0. It counts as unreachable until that changes.
-  bool IsTooOld(ServerId server) const { return too_old_.contains(server); }
-  /// For the log and the health check. Empty: no server is.
-  std::string WhyTooOld() const;
   /// Why that store may not replace the one that is recorded under its name until an operator has
   /// confirmed it, as the end of a sentence. Empty: it may, or there is none.
   std::string WhyUnconfirmed(const note::Status& newcomer) const;
   /// See MayRescueUnasked().
   bool RescuesUnasked(const Assignment& stream) const;
-  /// False if one ran 0.3.0 when it was last heard, or is reachable and has not told.
-  bool AllRecordRequests() const;
   /// The highest among the other voters that are short, and could lead.
   base::MemoryLevel MemoryLevelOf(GroupId group, const raft::Members& members) const;
   /// Whether a majority needs another voter whose disk is nearly full.
@@ -77,13 +71,7 @@ class ServerRoster {
 
   /// Only the first shard takes it, and shares it.
   void SetReachable(const std::vector<ServerId>& servers);
-  /// What the first shard has made of it.
-  struct Routes {
-    std::vector<ServerId> reachable;
-    std::map<ServerId, std::string> too_old;  // with their names
-  };
-  Routes routes() const { return {Reachable(), too_old_}; }
-  void FollowRoutes(const Routes& routes);
+  void FollowRoutes(const std::vector<ServerId>& servers);
   void OnStatus(ServerId from, note::Status status);
   /// Gives the Raft node the servers that are reachable or in the meta state.
   void UpdateNode();
@@ -95,14 +83,10 @@ class ServerRoster {
   static constexpr uint64_t kUpgradeMs = 2000;
 
   Placer MakePlacer(std::set<ServerId> online) const;
-  void ShareRoutes(Routes routes);
-  /// Returns whether the status is to be taken.
-  bool CheckRelease(ServerId from, const note::Status& status);
 
   Cluster& cluster_;
   EngineContext& engine_;
   std::map<ServerId, uint64_t> reachable_;  // since when
-  std::map<ServerId, std::string> too_old_;
   std::map<ServerId, note::Status> statuses_;
   uint64_t awaits_upgrades_until_ = 0;
   std::set<ServerId> short_of_memory_;

@@ -33,7 +33,7 @@ void StatusReporter::OnShardStatus(unsigned shard, const ShardStatus& status) {
 
 void StatusReporter::Introduce(unsigned shard) {
   cluster_.team().Post(
-      shard, [run = cluster_.run(), routes = cluster_.servers().routes(),
+      shard, [run = cluster_.run(), routes = cluster_.servers().Reachable(),
               statuses = cluster_.servers().statuses(), state = cluster_.state().Snapshot(),
               catalogs = cluster_.state().catalogs(),
               view = cluster_.shared_meta().shared_view()](Cluster& other) {
@@ -91,15 +91,10 @@ void StatusReporter::SendStatus() {
       .disk_is_full = cluster_.disk().is_full(),
       .stream_shards = engine_.directory.shards(),
       .memory_level = engine_.host.Memory().level(),
-      .lets_all_vote = true,
-      .takes_transfers = true,
-      .takes_durable_changes = true,
-      .sends_receipts = true,
       .confirms_stores = settings.options.confirm_stores,
       .is_confirmed = cluster_.membership().is_confirmed,
       .unconfirmed = FindUnconfirmed(),
       .domain = settings.options.domain,
-      .records_requests = true,
       .lacks_bucket = engine_.directory.totals().shards_without_bucket > 0,
       .offload_room = OffloadRoom::Of(engine_.directory.totals(), settings.options.max_store_bytes,
                                       engine_.disk_room())

@@ -39,12 +39,13 @@ struct ServerRecord {
   int64_t max_store_bytes = 0;
   bool evacuates = false;        // it is removed when it has no replica any more
   int64_t removed_ns = 0;        // the record stays for a while, to keep the server out
-  bool has_queues = false;       // order per key and dead letters; 0.3.0 asks for it
-  uint64_t joined_revision = 0;  // when its store last became a member; 0.2.0 drops it
+  bool has_queues = false;       // like the last three, true from 0.4.0 on
+  uint64_t joined_revision = 0;  // when its store last became a member
   bool has_offload = false;      // it has a bucket
-  bool has_object_keys = false;  // it reads objects with keys of their own; 0.3.0 does not
-  bool has_manifests = false;    // in the folders of its bucket; likewise
-  bool has_move_marks = false;   // and the rest that ClusterRecord::is_upgraded stands for
+  // 0.4.0 still asks for these.
+  bool has_object_keys = false;
+  bool has_manifests = false;
+  bool has_move_marks = false;
 
   ServerId id() const { return raft::ServerOf(member); }
   /// In any letter case.
@@ -206,7 +207,7 @@ struct MetaChange {
   std::vector<StreamKey> removed_streams = {};
   std::vector<DurableChange> durables = {};
   std::optional<DirectoryChange> directory = {};
-  std::optional<std::string> requests = {};  // see RequestRecord; 0.3.0 keeps none
+  std::optional<std::string> requests = {};  // see RequestRecord
 
   bool empty() const {
     return servers.empty() && removed_servers.empty() && streams.empty() &&

@@ -119,17 +119,12 @@ struct Status {
   uint64_t stream_shards = 0;
   std::vector<Store> stores = {};  // as of `meta_revision`
   base::MemoryLevel memory_level = base::MemoryLevel::kEnough;
-  // All four are true from 0.3.0 on, which still reads them.
-  bool lets_all_vote = false;
-  bool takes_transfers = false;
-  bool takes_durable_changes = false;
-  bool sends_receipts = false;
+  bool is_capable = true;                     // 0.4.0 reads it as five flags
   bool confirms_stores = false;               // its setting
   bool is_confirmed = false;                  // its store, by an operator
   std::vector<Unconfirmed> unconfirmed = {};  // they have no meta state to tell them why
-  std::optional<std::string> domain = {};     // 0.3.0 does not say
-  bool records_requests = false;              // and takes Dropped; 0.3.0 does not
-  std::optional<bool> lacks_bucket = {};      // see BucketWatch; 0.3.0 does not say
+  std::optional<std::string> domain = {};
+  std::optional<bool> lacks_bucket = {};  // see BucketWatch
   RoomLevel offload_room = RoomLevel::kEnough;
   bool confirms_erasures = false;  // 0.4.0 does not
 
@@ -152,18 +147,18 @@ struct Status {
     field("used_memory", self.used_memory_bytes);
     field("used_store", self.used_store_bytes);
     field("disk_is_full", self.disk_is_full);
-    field("lets_all_vote", self.lets_all_vote);
+    field("lets_all_vote", self.is_capable);
     field("stream_shards", self.stream_shards);
-    field("takes_transfers", self.takes_transfers);
+    field("takes_transfers", self.is_capable);
     field("stores", self.stores);
     field("memory_level", self.memory_level);
-    field("takes_durable_changes", self.takes_durable_changes);
-    field("sends_receipts", self.sends_receipts);
+    field("takes_durable_changes", self.is_capable);
+    field("sends_receipts", self.is_capable);
     field("confirms_stores", self.confirms_stores);
     field("is_confirmed", self.is_confirmed);
     field("unconfirmed", self.unconfirmed);
     field("domain", self.domain);
-    field("records_requests", self.records_requests);
+    field("records_requests", self.is_capable);
     field("lacks_bucket", self.lacks_bucket);
     field("offload_room", self.offload_room);
     field("confirms_erasures", self.confirms_erasures);

@@ -124,19 +124,16 @@ DirectoryChange DirectoryLeader::Prepare(std::vector<SyncMessage> messages) {
   own.name = self_;
   own.voters = VotersOf(directory_, self_, links_);
   own.server_tags = ServerTags();
-  own.is_upgraded =
-      engine_.registry->ServersWithout(engine_, &ServerRecord::has_move_marks).empty();
+  own.is_upgraded = true;
   own.servers = engine_.host.CountServers();
   if (constexpr uint64_t kCheckMs = 250; engine_.timers.now() >= checks_returns_at_) {
     checks_returns_at_ = engine_.timers.now() + kCheckMs;
     std::erase_if(own.given_up,
                   [&](const GivenUp& one) { return HasYielded(directory_, self_, one); });
   }
-  const bool has_facts =
-      own.is_upgraded && std::ranges::all_of(directory_.clusters(), [&](const auto& one) {
-        return one.first == self_ || !one.second.record.is_member() ||
-               one.second.record.is_upgraded;
-      });
+  const bool has_facts = std::ranges::all_of(directory_.clusters(), [&](const auto& one) {
+    return one.first == self_ || !one.second.record.is_member() || one.second.record.is_upgraded;
+  });
   if (std::exchange(has_facts_, has_facts) != has_facts)
     changed_.merge(OwnKeys(engine_, directory_));
   if (has_begun_ && own == stored) requests_.Advance();

@@ -128,7 +128,6 @@ bool PendingRequests::Ask(Active& one) {
     const ClusterRecord& target = directory_.Of(cluster).record;
     if (target.complete_version == 0) return false;
     if (!target.is_upgraded) return Fail(one, NotUpgraded(cluster));
-    if (!directory_.Of(self_).record.is_upgraded) return Fail(one, NotUpgraded(self_));
     if (FittingServers(target, placement) < one.replicas)
       return Fail(one,
                   {10005, "no suitable peers for placement in cluster " + base::GoQuote(cluster)});

@@ -59,14 +59,12 @@ def test_members_change_their_number_of_shards(cluster, end):
         assert "lost its log" not in member.log() and "copied from a peer" not in member.log()
 
 
-def test_a_stop_leaves_format_5(cluster):
+def test_payload_files_raise_the_format_and_outlast_a_stop(cluster):
     stored = cluster.app.fill("S0", 3, LARGE_BYTES)
     member = cluster.members[0]
     wait_for(lambda: any(name.endswith(".dat") for name in raft_files(member)), "a payload file")
     assert store_format(member) == 6
     stop(member)
-    assert store_format(member) == 5
-    assert not [name for name in raft_files(member) if "shard" in name or name.endswith(".dat")]
     cluster.revive()
     cluster.check_copies("S0", stored)
 

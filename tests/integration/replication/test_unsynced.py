@@ -83,14 +83,18 @@ def test_answers_go_on_without_a_member_and_through_changes(three):
     three.check_copies("S", acked)
 
 
-def test_a_clean_stop_leaves_the_earlier_format(new_cluster):
-    cluster = new_cluster(jetstream='sync_interval: "2m", shards: 1, parallel_writes: false')
-    cluster.app.add_stream("S")
-    wait_for(lambda: cluster.app.put("S.a") and all(format_of(one) == "11+5" for one in cluster.members), "format 11")
+@pytest.mark.parametrize(("shards", "lasting"), [(1, "5"), (3, "6")])
+def test_a_clean_stop_leaves_the_earlier_format(new_cluster, shards, lasting):
+    cluster = new_cluster(jetstream=f'sync_interval: "2m", shards: {shards}, parallel_writes: false')
+    names = [f"S{number}" for number in range(6)]
+    for name in names:
+        cluster.app.add_stream(name)
+    wait_for(lambda: all(cluster.app.put(f"{name}.a") for name in names)
+             and all(format_of(one) == f"11+{lasting}" for one in cluster.members), "format 11")
     for member in cluster.members:
         member.end()
-        assert format_of(member) == "5"
-        assert not list(member.store.glob("martlet/raft/held.*"))
+        assert format_of(member) == lasting
+        assert not list(member.store.glob("martlet/raft/**/held.*"))
 
 
 def test_held_entries_are_encrypted(new_cluster):

@@ -312,7 +312,7 @@ def test_a_stream_among_a_thousand_idle_ones(new_cluster, full):
     assert [app.put(name) for name in idle[::20]] == [1] * 50
 
 
-def test_parallel_writes_raise_the_format_until_a_clean_stop(new_cluster):
+def test_parallel_writes_raise_the_format(new_cluster):
     cluster = new_cluster(jetstream="parallel_writes: true")
     cluster.app.add_stream("S")
     stored = cluster.app.fill("S", 20)
@@ -320,5 +320,3 @@ def test_parallel_writes_raise_the_format_until_a_clean_stop(new_cluster):
     cluster.check_copies("S", stored)
     member = cluster.members[0]
     assert (member.store / "martlet/format").read_text() == "8\n"
-    member.retire()
-    assert (member.store / "martlet/format").read_text() == "7\n"

@@ -18,12 +18,6 @@ class TlsClient(RoamingClient):
         return TLS_CONTEXT.wrap_socket(sock, server_hostname="localhost")
 
 
-class ReleaseNode(Node):
-    def text(self):
-        """Without the block for leaf nodes, which early releases do not have."""
-        return super().text().partition("leafnodes {")[0]
-
-
 class Deployment(Cluster):
     """One server or a cluster. Each server has its own copy of the binary."""
 
@@ -39,8 +33,8 @@ class Deployment(Cluster):
                f'jetstream {{ store_dir: "{{dir}}/store"\n{jetstream} }}')
         for number, port in enumerate(ports, 1):
             cluster = f"cluster {{ name: C, listen: 127.0.0.1:{port}, routes: {routes}\n{TLS_BLOCK} }}"
-            self.members.append(ReleaseNode([binary], f"n{number}", top=top, cluster=cluster if size > 1 else "",
-                                            flags=("--io_backend", self.backend), own_binary=True))
+            self.members.append(Node([binary], f"n{number}", top=top, cluster=cluster if size > 1 else "",
+                                     flags=("--io_backend", self.backend), own_binary=True))
         if size > 1:
             self.wait_until_healthy()
 

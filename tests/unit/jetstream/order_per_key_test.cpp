@@ -328,8 +328,6 @@ TEST_F(OrderPerKey, OnlyItsUseRaisesTheFormatAndThatForGood) {
   PutConsumer(Ordered());
   world().Stop();
   EXPECT_EQ(store::ReadFormat(disk()), store::Format::kQueues);
-  EXPECT_TRUE(store::LowerFormatToMember(disk()));
-  EXPECT_EQ(store::ReadFormat(disk()), store::Format::kQueues);
 }
 
 TEST_F(OrderPerKey, KeysThatAnEarlierReleaseHasStoredWaitForAnUpdate) {

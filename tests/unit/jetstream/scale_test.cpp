@@ -352,8 +352,6 @@ TEST_F(Scale, AConfirmedAckWritesLittleBesideManyPendingOnes) {
   EXPECT_THAT(ConsumerInfo(), HasSubstr("\"num_ack_pending\":4980"));
   Ack(21);
   world().Stop();
-  ASSERT_TRUE(disk().ReadIfPresent("format", 9, format));
-  EXPECT_EQ(format, "1\n");
   for (const std::string& file : disk().Files()) {
     if (file.find("consumer-") == file.npos) continue;
     store::Checkpoint checkpoint(disk(), std::string(store::Checkpoint::NameOf(file)));

@@ -100,7 +100,7 @@ TEST_F(StreamShards, TheMonitorSeesWhatWaitsOnOtherShards) {
   EXPECT_EQ(world().directory().QueuedBytesExcept(0), 0U);
 }
 
-TEST_F(StreamShards, ACrashNeedsTheNewFormatAndAStopDoesNot) {
+TEST_F(StreamShards, AnyNumberOfThemRecoversTheJournals) {
   CreateAll();
   uint64_t messages = 0;
   for (const unsigned next : {1U, 16U, 3U, 4U}) {
@@ -113,7 +113,6 @@ TEST_F(StreamShards, ACrashNeedsTheNewFormatAndAStopDoesNot) {
     EXPECT_EQ(world().directory().Count().messages, messages);
   }
   world().Stop();
-  EXPECT_EQ(Format(), "1\n");
   for (const std::string& file : disk().Files()) EXPECT_FALSE(file.starts_with("journal")) << file;
 }
 

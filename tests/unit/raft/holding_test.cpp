@@ -139,7 +139,7 @@ TEST(RaftHolding, ADoubtOutlastsACleanStopAndEndsWithTheNextTerm) {
   ASSERT_NE(world.Hold("held"), 0U);
   world[1].Stop();
   ASSERT_TRUE(world[1].disk.Remove("raft/held.a"));
-  ASSERT_TRUE(MergeLogs(world[1].disk, 1));
+  ASSERT_TRUE(EndHolding(world[1].disk, 1));
   EXPECT_EQ(store::HasHeldFormat(world[1].disk), false);
   ASSERT_TRUE(world[1].Start());
   EXPECT_EQ(world.Outcome(), Texts{kLossMark});
@@ -152,7 +152,7 @@ TEST(RaftHolding, ACleanStopSyncsWhatWasHeld) {
   ASSERT_NE(world.Hold("held"), 0U);
   world[1].Stop(false);
   EXPECT_EQ(store::HasHeldFormat(world[1].disk), true);
-  ASSERT_TRUE(MergeLogs(world[1].disk, 1));
+  ASSERT_TRUE(EndHolding(world[1].disk, 1));
   EXPECT_EQ(store::HasHeldFormat(world[1].disk), false);
   world.Restart({}, {1});
   EXPECT_EQ(world.Outcome(), Texts{"held"});

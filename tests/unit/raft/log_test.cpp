@@ -132,7 +132,7 @@ TEST(RaftLog, ACleanStopRecordsTheEnd) {
   world.FoundAndElect({1});
   CommitSome(world, 5);
   world[1].disk_ms = 0;
-  world[1].node->CompactLog();
+  world[1].node->SealLog();
   world[1].Stop();
   world[1].disk.files.Truncate("raft/1.log", 3 * store::kPageBytes);
   ASSERT_TRUE(world[1].Start());

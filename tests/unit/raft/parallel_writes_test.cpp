@@ -112,7 +112,7 @@ TEST(ParallelWrites, DamageToABatchThatAnotherCallsDurableIsNoticed) {
   EXPECT_TRUE(one.member().lost);
 }
 
-TEST(ParallelWrites, AStopLeavesTheFormatBefore) {
+TEST(ParallelWrites, TheyRaiseTheFormat) {
   ParallelLog one(1);
   one.WriteSeven();
   one.Append();
@@ -120,10 +120,7 @@ TEST(ParallelWrites, AStopLeavesTheFormatBefore) {
   one.End(1);
   one.End(0);
   EXPECT_EQ(store::ReadFormat(one.disk), store::Format::kParallelWrites);
-  ASSERT_TRUE(MergeLogs(one.disk, 1));
-  EXPECT_EQ(store::ReadFormat(one.disk), store::Format::kQueues);
   one.Restart();
-  EXPECT_FALSE(one.log->needs_compaction());
   EXPECT_EQ(one.member().entries.last(), 9U);
 }
 

@@ -90,10 +90,7 @@ TEST(ShardLogs, NoPowerCutLosesAVoteOrAnEntryOrBringsBackAnOldOne) {
       for (bool is_done = false; !is_done;) {
         shards = 1 + random.Below(4);
         if (random.Below(4) > 0) disk.FailAfter(random.Below(90));
-        is_done =
-            shards == 1
-                ? MergeLogs(disk, random.Next())
-                : DistributeLogs(disk, shards, ByRemainder(shards), random.Next()).has_value();
+        is_done = DistributeLogs(disk, shards, ByRemainder(shards), random.Next()).has_value();
         random.Below(2) == 0 ? disk.Crash() : disk.Kill();
         disk.Heal();
       }
@@ -117,16 +114,10 @@ TEST(ShardLogs, MovesThatAFullDiskRefusesLeaveNoMoreWithEachTry) {
   EXPECT_EQ(ReadMembers(disk, 2), contents);
 }
 
-TEST(ShardLogs, AMergeLeavesOnlyWhatTheLastReleaseReads) {
+TEST(ShardLogs, TheLogsOfFurtherShardsRaiseTheFormat) {
   store::SimulatedDisk disk(1);
-  const LoggedMembers contents = RunMembers(disk, 3);
+  RunMembers(disk, 3);
   EXPECT_EQ(store::ReadFormat(disk), store::Format::kRaftFiles);
-  ASSERT_TRUE(MergeLogs(disk, 1));
-  EXPECT_EQ(store::ReadFormat(disk), store::Format::kMember);
-  EXPECT_THAT(
-      disk.Files(),
-      testing::Each(testing::MatchesRegex("format|raft/(state|reached).[ab]|raft/[0-9]+.log")));
-  EXPECT_EQ(ReadMembers(disk, 1), contents);
 }
 
 TEST(ShardLogs, ALostListMakesEveryShardDistrustMembersThatItLacks) {

@@ -50,7 +50,6 @@ TEST_F(MemberFilesTest, AGrantRaisesTheFormatForGood) {
   ASSERT_TRUE(Save(record));
   EXPECT_EQ(*ReadStoreRecord(disk_, "root"), record);
   EXPECT_TRUE(store::RaiseFormat(disk_, store::Format::kEncoded));
-  EXPECT_TRUE(store::LowerFormat(disk_));
   EXPECT_EQ(Format(), "5\n");
 }
 

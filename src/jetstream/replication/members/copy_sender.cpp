@@ -16,16 +16,7 @@
 namespace martlet::jetstream {
 namespace {
 
-// Null: that server can have a replica. Otherwise it could not read the stream, and an earlier
-// release would drop the list of objects or their keys.
-const char* LackForOffloaded(const OffloadState& offload, const ServerRecord& server) {
-  if (!server.has_offload) return "lacks the block jetstream.offload";
-  return offload.folder().has_object_keys && !server.has_object_keys
-             ? "needs an upgrade to read the keys of its objects"
-             : nullptr;
-}
-
-// Replicas of all releases learn ids only from messages, so each removed one in [from, end) comes
+// Replicas learn ids only from messages, so each removed one in [from, end) comes
 // and goes once more, with nothing but its id. False: the piece is full, and some are left.
 bool CopyRemovedIds(const RecentIds& ids, uint64_t from, uint64_t end, uint64_t bytes,
                     EntryWriter& messages) {
@@ -76,10 +67,10 @@ bool CopySender::Serve(ServerId to, const note::CopyRequest& request) {
   if (!replica_.store().offload().empty()) {
     const note::Status* const status = cluster_.servers().StatusOf(to);
     if (status == nullptr) return true;
-    if (const char* const lack = LackForOffloaded(replica_.store().offload(), status->server)) {
-      cluster_.syncs().ReportOnce(replica_.key(), "JetStream cannot copy '" +
-                                                      replica_.key().Label() + "' to " +
-                                                      status->server.name + ", which " + lack);
+    if (!status->server.has_offload) {
+      cluster_.syncs().ReportOnce(
+          replica_.key(), "JetStream cannot copy '" + replica_.key().Label() + "' to " +
+                              status->server.name + ", which lacks the block jetstream.offload");
       return true;
     }
   }

@@ -174,7 +174,7 @@ void DroppedPublishes::SendList() {
   const std::unique_ptr<Own> own = std::move(own_);
   const ServerId leader = raft::ServerOf(replica_.group().leader());
   const note::Status* const status = cluster_.servers().StatusOf(leader);
-  if (!own->list.publishes.empty() && !hears_hub_ && status != nullptr && status->records_requests)
+  if (!own->list.publishes.empty() && !hears_hub_ && status != nullptr)
     cluster_.notes().Send(leader, std::move(own->list));
 }
 

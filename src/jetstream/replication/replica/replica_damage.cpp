@@ -69,10 +69,6 @@ void ReplicaDamage::LeaveRepairToOthers() {
   constexpr uint8_t kDoublingsMax = 5;
   if (!lacks_sound_leader_ || !replica_.store().head().damaged || !replica_.group().is_leader())
     return;
-  // A server without that runs 0.3.0, and as the leader would give up what it lacks.
-  if (!strand_.engine.registry->ServersWithout(strand_.engine, &ServerRecord::has_object_keys)
-           .empty())
-    return;
   lacks_sound_leader_ = false;
   stands_from_ = replica_.now() + (kFirstMs << failed_repairs_);
   if (failed_repairs_ < kDoublingsMax) ++failed_repairs_;

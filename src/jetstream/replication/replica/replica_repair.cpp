@@ -114,8 +114,7 @@ void ReplicaRepair::SendRequest() {
   replica_.FollowAt(pass_->timeout_at);
 }
 
-// The pass goes on without a silent member, such as one that runs 0.3.0, because the others may
-// have everything.
+// The pass goes on without a silent member, because the others may have everything.
 bool ReplicaRepair::HasAnswers() {
   constexpr uint32_t kRepetitionsMax = 2;
   CHECK(pass_->pieces.size() <= pass_->asked.size());

@@ -113,8 +113,7 @@ Strand* RequestRouter::Route(Account& account, const Incoming& message, const Se
   row.may_be_unheard = !cluster_.servers().ReachesAll();
   // Each member gets its own copy from a hub, and an import gives each another reply subject.
   if (!row.request.reply.empty() && target.is_recorded && !predates_stream && !sender.is_from_hub &&
-      (!is_for_meta || (target.scope == Scope::kChange && !engine.settings.shares_streams())) &&
-      cluster_.servers().AllRecordRequests())
+      (!is_for_meta || (target.scope == Scope::kChange && !engine.settings.shares_streams())))
     row.sent_after = table_.DateOf(sender.fence);
   if (is_for_meta) row.steady_ms = engine.host.SteadyMs();
   // The creation or deletion of a stream can overtake both a request and its receipt.

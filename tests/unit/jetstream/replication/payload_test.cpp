@@ -118,15 +118,13 @@ TEST_F(Payloads, ADamagedFileCostsOnlyItsReplica) {
   EXPECT_THAT(world_.log, testing::Not(testing::HasSubstr("'$G > T' has lost")));
 }
 
-TEST_F(Payloads, AStopLeavesTheFormatOfTheLastRelease) {
+TEST_F(Payloads, TheyRaiseTheFormatAndOutlastAStop) {
   Create();
   Burst(40);
   Server& follower = Follower();
   world_.Pass(100);
   EXPECT_EQ(store::ReadFormat(*follower.disk), store::Format::kRaftFiles);
   Stop(follower);
-  EXPECT_EQ(store::ReadFormat(*follower.disk), store::Format::kMember);
-  EXPECT_TRUE(FilesOf(follower).empty());
   EXPECT_TRUE(world_.StartAll() && BecomeEqual());
 }
 

@@ -116,12 +116,11 @@ TEST_P(Shards, TheirNumberChangesAfterAPowerCut) {
   ExpectNoLoss();
 }
 
-TEST_P(Shards, AStopLeavesOneLogInTheFormatOfTheLastRelease) {
+TEST_P(Shards, EachKeepsItsLogAtAStop) {
   Server& server = world_.servers[0];
   EXPECT_EQ(store::ReadFormat(*server.disk), store::Format::kRaftFiles);
   Stop(server);
-  EXPECT_EQ(store::ReadFormat(*server.disk), store::Format::kMember);
-  EXPECT_TRUE(server.disk->IsMissing("raft/shard-1") && server.disk->IsMissing("raft/shard-2"));
+  EXPECT_FALSE(server.disk->IsMissing("raft/shard-1/state.a"));
   ASSERT_TRUE(world_.StartAll());
   PublishToAll();
   ExpectNoLoss();
