@@ -114,9 +114,7 @@ def builds(request, server_command, tmp_path):
         other = shutil.copy(current, tmp_path / "other-server")
         with open(other, "ab") as file:
             file.write(b"\0")
-    both = Builds(current, str(other))
-    both.require("TLS across upgrades")
-    return both
+    return Builds(current, str(other))
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ if is_variable('martlet_server') and sanitizer == 'none'
   }
   if has_replication
     release_programs += {'stream-shards': ['test_release_shards.py', 'test'], 'queues': ['test_release_queues.py', 'test'],
-      'sync-interval': ['test_release_sync_interval.py', 'test'], 'too-old': ['test_release_too_old.py', 'test']}
+      'too-old': ['test_release_too_old.py', 'test']}
     foreach change : ['upgrade-restart', 'upgrade-in_place', 'downgrade-restart', 'downgrade-in_place']
       release_programs += {'cluster-' + change.replace('_', '-'): ['test_release_changes.py', 'cluster and ' + change]}
     endforeach

@@ -14,9 +14,8 @@ pytestmark = [pytest.mark.parametrize("first", ["upgrade", "downgrade"]),
 
 
 @pytest.fixture
-def binaries(builds, first, method):
+def binaries(builds, first):
     """The one that creates the streams, the other one, and the first again."""
-    builds.require("upgrades in place" if method == "in_place" else "JetStream")
     start, then = (builds.other, builds.current) if first == "upgrade" else (builds.current, builds.other)
     return start, then, start
 
@@ -57,8 +56,8 @@ def change(deployment, member, binary, method):
     check_runs(member, binary)
 
 
-def test_single_server(deployment, builds, binaries, method):
-    deployment.start(binaries[0], 1, "shards: 2" if builds.both_have("stream shards") else "")
+def test_single_server(deployment, binaries, method):
+    deployment.start(binaries[0], 1, "shards: 2")
     server, = deployment.members
     plain, tls = deployment.client, deployment.tls_client
     streams = [CheckedStream("PLAIN", deployment.app, plain(server), tls(server), replicas=1),
@@ -75,8 +74,7 @@ def test_single_server(deployment, builds, binaries, method):
         stream.check_idle_consumer_resumes()
 
 
-def test_cluster(deployment, builds, binaries, method):
-    builds.require("replication with this release")
+def test_cluster(deployment, binaries, method):
     deployment.start(binaries[0], 3, "shards: 1")
     n1, n2, n3 = members = deployment.members
     plain, tls = deployment.client, deployment.tls_client

@@ -13,7 +13,6 @@ from upgrades import upgrade
 
 @pytest.fixture
 def stage(builds, built_client, backend):
-    builds.require("upgrades in place")
     with steady_stage([builds.other], builds.current, built_client, backend) as started:
         yield started
 
@@ -25,17 +24,14 @@ def test_single_server(stage):
     stage.change_builds([own], 4)
 
 
-def test_cluster_with_nats_server(builds, stage, reference_command):
-    builds.require("replication with this release")
+def test_cluster_with_nats_server(stage, reference_command):
     *own, reference = stage.cluster(3, reference_command)
     stage.start("go", own[0], reference)
     stage.start("python", own[1], own[2])
     stage.change_builds(own, 2)
 
 
-def test_single_server_keeps_tls_only_if_both_releases_can(builds, server, backend):
-    builds.require("upgrades in place")
-    stays = builds.both_have("TLS across upgrades")
+def test_single_server_keeps_tls(builds, server, backend):
     one = server("--io_backend", backend, command=[builds.other], own_binary=True,
                  config=f"{TLS_BLOCK}\nallow_non_tls: true\nlame_duck_grace_period: 50ms")
     plain = Login(one).admitted()
@@ -44,6 +40,6 @@ def test_single_server_keeps_tls_only_if_both_releases_can(builds, server, backe
             if binary == builds.other:
                 assert "clients: 2 stay" in upgrade(one)  # so that it is no longer OpenSSL's
             one.install(binary)
-            assert ("clients: 2 stay, 0 reconnect" if stays else "clients: 1 stay, 1 reconnect") in upgrade(one)
+            assert "clients: 2 stay, 0 reconnect" in upgrade(one)
             assert plain.does()
-            assert secure.does() if stays else not secure.answer()
+            assert secure.does()

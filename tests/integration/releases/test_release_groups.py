@@ -30,7 +30,6 @@ def wait_until_apart(groups, servers):
 @pytest.mark.parametrize("order", [1, -1])
 @pytest.mark.parametrize("kind", ["routes", "gateways", "leaves"])
 def test_in_place_and_back(request, builds, kind, order):
-    builds.require("upgrades in place", "work queues")
     with Stage(request) as stage, Groups() as groups:
         servers = layout(stage, kind, [[builds.other, *stage.program()[1:]] for _ in range(3)], own_binary=True)
         for server in servers[1:] if order == 1 else servers:

@@ -1,7 +1,7 @@
 """MQTT sessions on the way back to the earlier release."""
 from typing import Any
 
-from mqtt_stage import config, wait_for_state
+from mqtt_stage import config
 from mqtt_wire import Device
 from pipelining import check_upgrade_amid_requests
 
@@ -33,7 +33,7 @@ def test_the_last_filters_before_a_kill_are_kept(server: Any, builds: Any, backe
         assert own.message().topic == "t/129"
 
 
-def test_a_session_beyond_one_message_is_whole_or_absent(server: Any, builds: Any, backend: str) -> None:
+def test_a_session_beyond_one_message_is_whole(server: Any, builds: Any, backend: str) -> None:
     one = server("--io_backend", backend, config=config(top="max_payload: 16KB"), own_binary=True)
     with Device(one) as own:
         assert own.connect("d", clean=False) == 0
@@ -42,9 +42,6 @@ def test_a_session_beyond_one_message_is_whole_or_absent(server: Any, builds: An
         restart(one, binary)
         with Device(one) as own:
             assert own.connect("d", clean=False) == 0
-            if not own.session_present:
-                assert binary == builds.other
-                wait_for_state(one, "msgs", consumer_count=0)
-                own.subscribe("t/59", 1)
+            assert own.session_present
             own.publish("t/59", qos=1)
             assert own.message().topic == "t/59"

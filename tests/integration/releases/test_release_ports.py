@@ -15,7 +15,6 @@ def hosts(tmp_path, builds, backend):
 @pytest.fixture
 def unguarded(builds):
     """The earlier release, if it admits anybody to those ports."""
-    builds.require("upgrades in place")
     if builds.both_have("guarded ports"):
         pytest.skip("the earlier release guards its ports too")
     return builds.other

@@ -13,8 +13,7 @@ ORDERED = {"martlet.order_by": "subject"}
 
 
 @pytest.fixture
-def deployment(backend, builds):
-    builds.require("replication with this release")
+def deployment(backend):
     started = Deployment(backend)
     yield started
     started.print_logs()

@@ -10,14 +10,13 @@ from account_user import User
 from checked_stream import CheckedStream
 from server_builds import check_runs
 from tls_deployment import Deployment
-from upgrades import refusal, script, upgrade
+from upgrades import upgrade
 
 LARGE_BYTES = 700_000
 
 
 @pytest.fixture
-def deployment(backend, builds):
-    builds.require("replication with this release")
+def deployment(backend):
     started = Deployment(backend)
     yield started
     started.print_logs()
@@ -62,7 +61,6 @@ def test_one_server_at_a_time(deployment, builds):
 
 
 def test_in_place_with_large_messages_in_the_log(deployment, builds):
-    builds.require("upgrades in place")
     deployment.start(builds.current, 3, "shards: 1")
     deployment.app.add_stream("LARGE")
     large = {}
@@ -75,8 +73,7 @@ def test_in_place_with_large_messages_in_the_log(deployment, builds):
     deployment.check_copies("LARGE", large)
 
 
-def test_in_place_with_several_shards_is_refused_only_by_0_1_0(deployment, builds):
-    builds.require("upgrades in place")
+def test_in_place_with_several_shards(deployment, builds):
     deployment.start(builds.current, 3, "shards: 3")
     for number in range(6):
         deployment.app.add_stream(f"S{number}")
@@ -86,10 +83,6 @@ def test_in_place_with_several_shards_is_refused_only_by_0_1_0(deployment, build
     upgrade(member)
     check_runs(member, builds.other)
     deployment.wait_until_healthy()
-    member = deployment.members[1]
-    # What 0.1.0 answers if the number of shards is the default of a host with many CPUs.
-    member.install(script("""echo 'has format "6", which this version cannot read'; exit 1""", "exit 1"))
-    assert "restart the server" in refusal(member)
     deployment.check_copies("S0", messages | deployment.app.fill("S0", 3))
 
 

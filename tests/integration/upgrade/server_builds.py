@@ -7,16 +7,8 @@ import pytest
 
 from harness import Client
 
-# Several releases have the same version, so a feature is recognized by a text that came with it.
+# A feature that the other build may lack is recognized by a text that came with it.
 FEATURE_TEXTS = {
-    "JetStream": b"JetStream was not shut down",
-    "stream shards": b"Threads that run streams",
-    "replicated streams": b"runs an earlier version: upgrade it first",
-    "replication with this release": b"sends_receipts",
-    "upgrades in place": b"MARTLET_HANDOVER",
-    "TLS across upgrades": b"upgrade_keeps_tls",
-    "upgrades by request": b"reserved for another upgrade of the cluster",
-    "work queues": b"martlet.order_by",
     "offloading": b"martlet.offload_recall",
     "manifests": b"claim-manifest",
     "origins of cookies": b"websocket login cookies ignored",

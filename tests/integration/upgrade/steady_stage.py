@@ -112,10 +112,10 @@ class Stage:
 
 
 def has_raft_connections(server, peers):
-    """They come a moment after the routes, and count among its descriptors. 0.1.0 has none."""
+    """They come a moment after the routes, and count among its descriptors."""
     log = server.log()
     stream_shards = int(found[1]) if (found := re.search(r"Stream shards: (\d+)", log)) else 1
-    return "Martlet:  0.1.0" in log or log.count("Replication connection created") >= peers * stream_shards
+    return log.count("Replication connection created") >= peers * stream_shards
 
 
 def identities(server):

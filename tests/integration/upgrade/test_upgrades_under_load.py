@@ -1,15 +1,12 @@
 """Upgrades and downgrades between two builds, while nats.go and nats.py check all that they send."""
 import pytest
 
-from server_builds import Builds
 from steady_stage import steady_stage
 
 
 @pytest.fixture
 def stage(request, server_command, built_client, backend):
     other = request.config.option.other_server
-    if other:
-        Builds(server_command[0], other).require("upgrades in place")
     with steady_stage(server_command, other or server_command[0], built_client, backend) as started:
         yield started
 
