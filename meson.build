@@ -18,7 +18,7 @@ if not cxx.has_header('format', args: '-std=c++23')
   error('The C++ library lacks <format>. Name that of GCC 16 with --gcc-install-dir in CXXFLAGS')
 endif
 # Debian's Abseil includes <ciso646>, which answers with a #warning.
-warnings = ['-Wconversion', '-Wno-missing-field-initializers', '-Wno-cpp']
+warnings = ['-Werror=unused-result', '-Wconversion', '-Wno-missing-field-initializers', '-Wno-cpp']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on'
   # Files that are compiled together see names of each other's unnamed namespaces.
   warnings += ['-Wno-subobject-linkage', '-Wshadow=local']

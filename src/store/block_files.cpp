@@ -45,7 +45,7 @@ std::optional<BlockFiles::Names> BlockFiles::List() {
     if (name == BlockInventory::kName) {
       if (!inventory_.Load()) return std::nullopt;
     } else if (name.ends_with(kUnfinished)) {
-      disk_.Remove(directory_ + "/" + name);
+      disk_.RemoveLeftover(directory_ + "/" + name);
     }
     uint64_t block = 0;
     const char* const end = name.data() + name.size();
@@ -305,7 +305,7 @@ bool BlockFiles::Replace(uint64_t block, std::string_view text) {
   const std::string unfinished = path + std::string(kUnfinished);
   if (!disk_.Remove(SummaryPathOf(block))) return false;
   if (!WriteDraft(disk_, unfinished, text) || !Release(block) || !disk_.Rename(unfinished, path)) {
-    disk_.Remove(unfinished);
+    disk_.RemoveLeftover(unfinished);
     return false;
   }
   Close(block);

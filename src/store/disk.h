@@ -31,16 +31,16 @@ class File {
   virtual ~File() = default;
 
   /// Writes all of it, or returns false.
-  virtual bool Write(uint64_t offset, std::string_view bytes) = 0;
+  [[nodiscard]] virtual bool Write(uint64_t offset, std::string_view bytes) = 0;
   /// Write() for a few bytes that a client waits for. It may block the thread for a moment.
-  virtual bool WriteToCache(uint64_t offset, std::string_view bytes) {
+  [[nodiscard]] virtual bool WriteToCache(uint64_t offset, std::string_view bytes) {
     return Write(offset, bytes);
   }
   /// Replaces `out` with the requested number of bytes, or fewer at the end of the file.
-  virtual bool Read(uint64_t offset, size_t bytes, std::string& out) = 0;
-  virtual bool Sync() = 0;
+  [[nodiscard]] virtual bool Read(uint64_t offset, size_t bytes, std::string& out) = 0;
+  [[nodiscard]] virtual bool Sync() = 0;
   /// Write() and Sync() in one, for whole pages of a file that was opened as kJournal.
-  virtual bool WriteDurably(uint64_t offset, std::string_view bytes) = 0;
+  [[nodiscard]] virtual bool WriteDurably(uint64_t offset, std::string_view bytes) = 0;
   /// Whether fibers may be in WriteDurably() together, and each learns of its own failure.
   virtual bool takes_parallel_writes() const { return false; }
   /// A hint that the file is complete: writing it out can begin.
@@ -77,38 +77,42 @@ class Disk {
   virtual ~Disk() = default;
 
   /// With kNew and kJournal the file is empty, whatever there was before.
-  virtual std::unique_ptr<File> Open(const std::string& path, Mode mode) = 0;
+  [[nodiscard]] virtual std::unique_ptr<File> Open(const std::string& path, Mode mode) = 0;
   /// As with kJournal, but the file exists and keeps its content.
-  virtual std::unique_ptr<File> OpenToOverwrite(const std::string& path) {
+  [[nodiscard]] virtual std::unique_ptr<File> OpenToOverwrite(const std::string& path) {
     return Open(path, Mode::kExisting);
   }
   /// True only if it is certain that there is no such file or directory.
-  virtual bool IsMissing(const std::string& path) = 0;
+  [[nodiscard]] virtual bool IsMissing(const std::string& path) = 0;
   /// For each file a number that changes when the file is written or replaced. 0: it is unknown.
   virtual std::vector<uint64_t> Versions(const std::vector<std::string>& paths) {
     return std::vector<uint64_t>(paths.size());
   }
-  virtual bool MakeDirectory(const std::string& path) = 0;
+  [[nodiscard]] virtual bool MakeDirectory(const std::string& path) = 0;
   /// Makes the entries of a directory durable.
-  virtual bool SyncDirectory(const std::string& path) = 0;
-  virtual bool Rename(const std::string& from, const std::string& to) = 0;
+  [[nodiscard]] virtual bool SyncDirectory(const std::string& path) = 0;
+  [[nodiscard]] virtual bool Rename(const std::string& from, const std::string& to) = 0;
   /// Gives a file a second name, which must be free. Not every file system can.
-  virtual bool Link(const std::string& /*from*/, const std::string& /*to*/) { return false; }
+  [[nodiscard]] virtual bool Link(const std::string& /*from*/, const std::string& /*to*/) {
+    return false;
+  }
   /// A file or an empty directory. It is no error if there is none.
-  virtual bool Remove(const std::string& path) = 0;
+  [[nodiscard]] virtual bool Remove(const std::string& path) = 0;
   /// Remove() for a large file, or a directory with files. Only the name has to go before it
   /// returns; freeing the space can take long, and may follow in the background.
-  virtual bool Discard(const std::string& path) {
+  [[nodiscard]] virtual bool Discard(const std::string& path) {
     // What cannot be listed is a file, or fails below.
-    for (const std::string& name : ReadDirectory(path).value_or(std::vector<std::string>())) {
-      Remove(std::string(path).append("/").append(name));
-    }
+    for (const std::string& name : ReadDirectory(path).value_or(std::vector<std::string>()))
+      RemoveLeftover(std::string(path).append("/").append(name));
     return Remove(path);
   }
+  /// Remove() for what does no harm if it stays, because nobody reads it or it is tried again.
+  void RemoveLeftover(const std::string& path) { (void)Remove(path); }
   /// The names in a directory. The list is empty if it is certain that there is no such directory.
-  virtual std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) = 0;
+  [[nodiscard]] virtual std::optional<std::vector<std::string>> ReadDirectory(
+      const std::string& path) = 0;
   /// File::Sync() for each of these, which it has opened, at the same time if it can.
-  virtual std::vector<bool> SyncEach(const std::vector<File*>& files) {
+  [[nodiscard]] virtual std::vector<bool> SyncEach(const std::vector<File*>& files) {
     std::vector<bool> synced(files.size());
     for (size_t at = 0; at < files.size(); ++at) synced[at] = files[at]->Sync();
     return synced;
@@ -117,7 +121,7 @@ class Disk {
   /// was called for the last ones.
   virtual void StartSync(std::vector<std::string> paths) = 0;
   /// Waits for the last StartSync(), if there is one to wait for.
-  virtual bool FinishSync() = 0;
+  [[nodiscard]] virtual bool FinishSync() = 0;
   /// What a sync takes at present; 0: it is unknown.
   virtual uint64_t SyncMicroseconds() const { return 0; }
   /// See OverlapMeter.
@@ -132,10 +136,10 @@ class Disk {
   /// For a fiber that shares the failure of another one: error() is that of the calling fiber.
   virtual void SetError(const std::string& /*text*/, int /*number*/) {}
   /// Calls `change` while no other user of the directory is in this function. Returns its result.
-  virtual bool Exclusively(const std::function<bool()>& change) { return change(); }
+  [[nodiscard]] virtual bool Exclusively(const std::function<bool()>& change) { return change(); }
 
   /// Reads up to `bytes` from the start of a file. A missing file counts as empty.
-  bool ReadIfPresent(const std::string& path, size_t bytes, std::string& out) {
+  [[nodiscard]] bool ReadIfPresent(const std::string& path, size_t bytes, std::string& out) {
     out.clear();
     const std::unique_ptr<File> file = Open(path, Mode::kExisting);
     return file == nullptr ? IsMissing(path) : file->Read(0, bytes, out);

@@ -61,20 +61,21 @@ class FileDisk final : public Disk {
   /// them. It may outlive this, but not `io`.
   std::unique_ptr<FileDisk> Share(unsigned shares, FileIo& io) const;
 
-  std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
-  std::unique_ptr<File> OpenToOverwrite(const std::string& path) override;
-  bool IsMissing(const std::string& path) override;
+  [[nodiscard]] std::unique_ptr<File> Open(const std::string& path, Mode mode) override;
+  [[nodiscard]] std::unique_ptr<File> OpenToOverwrite(const std::string& path) override;
+  [[nodiscard]] bool IsMissing(const std::string& path) override;
   std::vector<uint64_t> Versions(const std::vector<std::string>& paths) override;
-  bool MakeDirectory(const std::string& path) override;
-  bool SyncDirectory(const std::string& path) override;
-  bool Rename(const std::string& from, const std::string& to) override;
-  bool Link(const std::string& from, const std::string& to) override;
-  bool Remove(const std::string& path) override;
-  bool Discard(const std::string& path) override;
-  std::optional<std::vector<std::string>> ReadDirectory(const std::string& path) override;
-  std::vector<bool> SyncEach(const std::vector<File*>& files) override;
+  [[nodiscard]] bool MakeDirectory(const std::string& path) override;
+  [[nodiscard]] bool SyncDirectory(const std::string& path) override;
+  [[nodiscard]] bool Rename(const std::string& from, const std::string& to) override;
+  [[nodiscard]] bool Link(const std::string& from, const std::string& to) override;
+  [[nodiscard]] bool Remove(const std::string& path) override;
+  [[nodiscard]] bool Discard(const std::string& path) override;
+  [[nodiscard]] std::optional<std::vector<std::string>> ReadDirectory(
+      const std::string& path) override;
+  [[nodiscard]] std::vector<bool> SyncEach(const std::vector<File*>& files) override;
   void StartSync(std::vector<std::string> paths) override;
-  bool FinishSync() override;
+  [[nodiscard]] bool FinishSync() override;
   uint64_t SyncMicroseconds() const override { return io_->sync_us(); }
   bool GainsFromOverlap() const override { return writes_directly_ && io_->gains_from_overlap(); }
   std::string CacheIdentity() override;
@@ -84,7 +85,7 @@ class FileDisk final : public Disk {
   void SetError(const std::string& text, int number) override {
     errors_[base::Fiber::Current()] = {text, number};
   }
-  bool Exclusively(const std::function<bool()>& change) override;
+  [[nodiscard]] bool Exclusively(const std::function<bool()>& change) override;
 
  private:
   class OpenFile;

@@ -162,7 +162,7 @@ void BlockMover::EndDraft() {
   draft_.reset();
   if (written_ == nullptr) return;
   shard_.InBackground([disk = context_.disk, paths = std::exchange(written_, nullptr)->paths] {
-    for (const std::string& path : paths) disk->Remove(path);
+    for (const std::string& path : paths) disk->RemoveLeftover(path);
   });
 }
 

@@ -146,7 +146,7 @@ void FolderRemover::Begin() {
   if (StreamFiles files(*engine_.disk, present_.files); !present_.files.empty()) {
     const std::optional<StreamRecord> record = files.Load();
     if (record && record->offload && record->offload->folder.name == present_.folder.name) {
-      engine_.disk->Remove(present_.path);
+      engine_.disk->RemoveLeftover(present_.path);
       return;
     }
     // No crash may bring the stream back.
@@ -190,7 +190,7 @@ void FolderRemover::EndPass() {
     // The first generation may be on its way too.
     const std::optional<ManifestRecord>& manifest = present_.folder.manifest;
     if (present_.is_last_pass || (manifest && manifest->written != 0 && !present_.is_marked)) {
-      engine_.disk->Remove(present_.path);
+      engine_.disk->RemoveLeftover(present_.path);
       return;
     }
     present_.is_after_grace = present_.is_last_pass = true;

@@ -62,7 +62,7 @@ std::optional<std::vector<std::string>> StreamFiles::ListIds(store::Disk& disk) 
 
 void StreamFiles::RemoveRemains(store::Disk& disk) {
   if (const auto ids = disk.ReadDirectory(kDeleted)) {
-    for (const std::string& id : *ids) disk.Discard(std::string(kDeleted) + "/" + id);
+    for (const std::string& id : *ids) (void)disk.Discard(std::string(kDeleted) + "/" + id);
   }
   if (const auto ids = disk.ReadDirectory(kStreams)) {
     for (const std::string& id : *ids) {
@@ -178,7 +178,7 @@ bool StreamFiles::Remove() {
   if (!disk_.MakeDirectory(kDeleted) || !disk_.Rename(Path(), away)) return disk_.IsMissing(Path());
   // If a crash can undo the rename, the stream must come back whole.
   is_removal_unsynced_ = !SyncRemovals(disk_);
-  if (!is_removal_unsynced_) disk_.Discard(away);
+  if (!is_removal_unsynced_) (void)disk_.Discard(away);  // or RemoveRemains() does it
   name_file().Remove();
   return true;
 }
@@ -194,7 +194,8 @@ bool StreamFiles::FinishSettingAside() {
   const std::string away = std::string(kReplaced) + "/" + id_;
   if (!disk_.MakeDirectory(kReplaced) || !disk_.SyncDirectory(".") || !disk_.Rename(Path(), away))
     return false;
-  if (disk_.SyncDirectory(kReplaced) && SyncRemovals(disk_)) disk_.Remove(away + "/" + kSetAside);
+  if (disk_.SyncDirectory(kReplaced) && SyncRemovals(disk_))
+    disk_.RemoveLeftover(away + "/" + kSetAside);
   return true;
 }
 

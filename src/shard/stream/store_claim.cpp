@@ -43,7 +43,7 @@ std::string CreationOf(const std::string& path) {
 bool WriteNextOwner(store::Disk& disk, const cluster::StoreOwner& owner) {
   const std::unique_ptr<store::File> file = disk.Open(kNextOwnerFile, store::Disk::Mode::kNew);
   if (file != nullptr && file->Write(0, owner.Encode()) && file->Sync()) return true;
-  disk.Remove(kNextOwnerFile);
+  disk.RemoveLeftover(kNextOwnerFile);
   return false;
 }
 
@@ -148,14 +148,14 @@ class StoreClaim {
   // A full disk must not prevent the start. The next one tries again.
   void RecordCreation() {
     if (!created_.empty() && !is_restored_) return;
-    disk_.Remove(kCreatedFile);
+    disk_.RemoveLeftover(kCreatedFile);
     if (!claimant_.confirms_stores) return;
     const std::string draft = std::string(kCreatedFile) + ".new";
-    disk_.Remove(draft);
+    disk_.RemoveLeftover(draft);
     const std::unique_ptr<store::File> file = disk_.Open(draft, store::Disk::Mode::kNew);
     if (file != nullptr && file->Write(0, CreationOf(root_ + "/" + draft)) && file->Sync() &&
         disk_.Rename(draft, kCreatedFile))
-      disk_.SyncDirectory(".");
+      (void)disk_.SyncDirectory(".");
   }
 
   bool HasMoved() const {
@@ -213,7 +213,7 @@ class StoreClaim {
     }
     // A full disk must not prevent the start. The next one tries again.
     if (last == own_) {
-      disk_.Remove(kNextOwnerFile);
+      disk_.RemoveLeftover(kNextOwnerFile);
     } else if (WriteNextOwner(disk_, own_)) {
       ConfirmNextOwner(disk_);
     }
