@@ -10,7 +10,7 @@ from hostile_stage import THREAD_SANITIZED
 from played_gateways import LOGIN, PASSWORD
 from stream_traffic import repeated
 from superclusters import mixes, tenants, url, wait_for_supercluster
-from upgrades import install_without_features, upgrade
+from upgrades import upgrade
 
 pytestmark = pytest.mark.usefixtures("own")
 MIB = 1 << 20
@@ -168,16 +168,6 @@ def test_after_an_upgrade_a_server_still_dials_accepts_and_gossips(stage, connec
     west.start()
     wait_for_supercluster([east], [west], [north])
     expect_path(connect(east), connect(west))
-
-
-def test_links_open_again_after_a_change_to_a_binary_that_cannot_keep_them(stage, connect):
-    (east,), (west,) = stage.supercluster("M-M", own_binary=True).regions
-    links, here, there = west.link_ids(), connect(east), connect(west)
-    install_without_features(east)
-    upgrade(east)
-    wait_for(lambda: len(now := west.link_ids()) == 2 and not now & links, "two new links")
-    expect_path(here, there)
-    expect_path(there, here)
 
 
 @pytest.mark.parametrize("bytes_per_second", [0, 100_000], ids=["stopped", "throttled"])

@@ -7,7 +7,7 @@ from account_groups import EXPORTS, SHARING, Groups, imports, layout
 from fences import arrivals, numbered, settle
 from harness import Client, expect_delivery, free_port
 from superclusters import Stage, tenants
-from upgrades import install_without_features, upgrade
+from upgrades import install_with_earlier_features, upgrade
 
 pytestmark = pytest.mark.usefixtures("own")
 KINDS = ["routes", "gateways", "leaves"]
@@ -110,7 +110,7 @@ def test_a_binary_that_was_taken_for_an_earlier_one_tells_them_apart_again(stage
     near, far = layout(stage, "routes", programs(stage, "MM"), own_binary=True)
     groups.join(near, "a")
     groups.join(far, "a")
-    install_without_features(far)
+    install_with_earlier_features(far)
     with groups.steady(near, far):
         upgrade(far)
     groups.join(far, "b")

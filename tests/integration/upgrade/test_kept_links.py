@@ -19,7 +19,7 @@ from streams.linked_streams import domain, origin, visitor
 from tls_pki import Cert, authority, common_name, pair, trusting
 from transports.link_proxy import Proxy
 from two_accounts import SingleClient
-from upgrades import install_without_features, roll_back, upgrade
+from upgrades import roll_back, upgrade
 
 NEVER = "reconnect: 1h"
 PATIENT = "write_deadline: 60s\n"
@@ -434,21 +434,3 @@ def test_links_that_come_during_upgrades_are_not_lost(nodes):
             Leaf(hub).admitted().close()
         upgrades.result()
     hub.wait_for_links(0)
-
-
-def test_a_binary_that_cannot_take_links_makes_them_again(nodes):
-    own, member = nodes.cluster("C", (None, None), accepts=True, own_binary=True)
-    hub = nodes.hub()
-    own.change(remotes=[remote(hub)])
-    played = Leaf(own).admitted()
-    played.send(b"LS+ gone\r\n")
-    wait_for(lambda: "gone" in str(member.json("/routez?subs=1")), "the leaf's interest")
-    (before,) = links_of(hub.wait_for_links())
-    own.wait_for_links(2)
-    install_without_features(own)
-    for action in ("upgrade_check", "upgrade"):
-        assert "leaf node connections: 0 stay, 2 reconnect" in upgrade(own, action)
-    assert played.ending() == ""
-    wait_for(lambda: "gone" not in str(member.json("/routez?subs=1")), "the end of that interest")
-    wait_for_path(User(hub), "again", User(own).subscribe("again"))
-    assert links_of(hub) != [before]

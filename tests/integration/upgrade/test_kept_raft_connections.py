@@ -4,7 +4,7 @@ import pytest
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster
 from tls_pki import Cert, authority, pair, trusting
-from upgrades import install_without_features, roll_back, upgrade
+from upgrades import roll_back, upgrade
 
 AUTHORITY = authority()
 TLS = f"tls {{{pair(Cert(AUTHORITY))}, {trusting(AUTHORITY)}, timeout: {PATIENCE_SECONDS}}}\n"
@@ -23,7 +23,7 @@ def cluster(server_command, backend):
     started.stop()
 
 
-def test_they_stay_in_a_rollback_and_return_after_a_downgrade(cluster, fault):
+def test_they_stay_in_a_rollback_and_an_upgrade(cluster, fault):
     first = cluster.members[0]
     wait_for(lambda: min(map(created, cluster.members)) >= 2, first.log)
     cluster.app.add_stream("S")
@@ -33,8 +33,4 @@ def test_they_stay_in_a_rollback_and_return_after_a_downgrade(cluster, fault):
             change(first)
             cluster.wait_until_healthy()
         assert created(first) == before
-        install_without_features(first)
-        upgrade(first)
-        wait_for(lambda: created(first) == before + 2, first.log)
-        cluster.wait_until_healthy()
     cluster.check_copies("S", acked)

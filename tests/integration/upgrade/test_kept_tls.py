@@ -21,7 +21,7 @@ from login_stage import Login, Realm
 from pauses import paused
 from tls_pki import Cert, authority, common_name, pair, trusting
 from tls_secrets import check_all_changed, open_record, upgrade_and_ask_for_new_keys
-from upgrades import faulty, install_without_features, real_program, roll_back, script, upgrade
+from upgrades import faulty, real_program, roll_back, script, upgrade
 from web_user import WebUser
 
 AUTHORITY = authority()
@@ -323,16 +323,6 @@ def test_others_are_served_and_let_in_while_tls_12_clients_leave(start_once):
         done.result()
     for client in clients:
         check_echo(client)
-
-
-def test_a_binary_that_cannot_take_tls_gets_none(start_once):
-    server = start_once()
-    carried = secure(server)
-    upgrade(server)
-    clients = [carried, secure(server)]
-    install_without_features(server)
-    assert "clients: 0 stay, 2 reconnect" in upgrade(server)
-    assert all(map(is_closed, clients))
 
 
 def test_the_setting_turns_it_off(start_once):

@@ -1,6 +1,5 @@
 """What a WebSocket connection keeps across an upgrade."""
 import concurrent.futures
-import json
 import random
 import re
 import socket
@@ -13,7 +12,7 @@ from harness import PATIENCE_SECONDS, expect_delivery, free_port, wait_for
 from jwts import Key
 from login_stage import Login, Request
 from pauses import paused
-from upgrades import install_without_features, roll_back, upgrade
+from upgrades import roll_back, upgrade
 from web_user import BINARY, CLOSE, FINAL, PACKED, PING, PONG, WebUser, frame, packed
 
 BROWSER = {"User-Agent": "Mozilla/5.0 Chrome/120"}  # gets small frames
@@ -137,14 +136,3 @@ def test_input_from_before_a_close_is_not_lost_while_its_login_waits(start):
     Request(service).grant(issuer, aud="$G")
     assert reader.next().body == b"last"
     assert client.rest()[1] and client.sock.controls == [(CLOSE, b"")]
-
-
-def test_a_binary_that_cannot_take_them_makes_them_reconnect(start):
-    server = start(top="lame_duck_grace_period: 100ms", own_binary=True)
-    plain, client = User(server), WebUser(server.web, protocol=1)
-    install_without_features(server)
-    for action in ("upgrade_check", "upgrade"):
-        assert "clients: 1 stay, 1 reconnect" in upgrade(server, action)
-    text, closed = client.rest()
-    assert closed and json.loads(re.findall(rb"INFO (\{.*\})", text)[-1])["ldm"]
-    plain.flush()

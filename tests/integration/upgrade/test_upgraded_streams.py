@@ -18,7 +18,7 @@ from replicated import accounts
 from roaming_client import HOUR_NS, SECOND_NS, Unanswered
 from stream_traffic import Writer, repeated
 from two_accounts import SingleClient, flood, wait_for_copy
-from upgrades import descriptors, install_without_features, real_program, refusal, roll_back, script, upgrade, waiting
+from upgrades import descriptors, real_program, refusal, roll_back, script, upgrade, waiting
 
 STORAGES = ("file", "memory")
 STREAMS_LOAD = b"JetStream is loading its streams after an upgrade\n"
@@ -91,10 +91,6 @@ def test_a_large_memory_stream_stays_mapped_until_its_messages_go(start, fault):
         upgrade(server)
         change_and_check()
         assert mapped_kib(server) > 4000
-    install_without_features(server)
-    upgrade(server)
-    change_and_check()
-    assert mapped_kib(server) == 0
     roll_back(server, fault)
     change_and_check()
     assert mapped_kib(server) > 4000

@@ -52,7 +52,7 @@ def roll_back(server, fault):
     server.install(script(*[f'unset LD_PRELOAD; exec {program} "$@"'] * 2))
 
 
-def install_without_features(server):
-    """The next binary answers the check as the first release does, which takes only plain connections."""
+def install_with_earlier_features(server):
+    """The next binary answers the check with the features of 0.4.0."""
     program = real_program(server.words)
-    server.install(script(f'{program} "$@" | sed -n 1p', f'exec {program} "$@"'))
+    server.install(script(f'{program} "$@" | sed "2s/[0-9]*$/831/"', f'exec {program} "$@"'))

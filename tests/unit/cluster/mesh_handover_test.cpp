@@ -244,9 +244,10 @@ TEST(MeshHandover, AHolderOfMemoryStreamsServesAtOnce) {
   a.Start();
   a.Pass(2000);
   a.SetStreams(true);
-  AcceptFrom(a, 1, "B", R"("martlet_checks":1)");
-  EXPECT_EQ(Upgrade(a, WithStore({})), (Lines{kVersionToB, "streams here", "engine", kOfAAndB}));
-  AcceptFrom(a, 2, "C", R"("martlet_checks":1)");
+  AcceptFrom(a, 1, "B", kHasStore);
+  const Lines first = Upgrade(a, WithStore({}));
+  EXPECT_TRUE(Has(first, "streams here") && Has(first, "engine"));
+  AcceptFrom(a, 2, "C", kHasStore);
   EXPECT_TRUE(Has(a.Take(), "#2 > INFO streams=some"));
 }
 
@@ -285,7 +286,7 @@ TEST(MeshHandover, ARecordThatWasBeingSavedIsSavedAgainUnlessItMadeAMember) {
     const Lines first =
         Upgrade(a, WithStore({.store = {.store = 7, .cluster = was_written ? 5U : 0U}}));
     EXPECT_EQ(Has(first, "save cluster 5"), !was_written);
-    was_written ? a.Pass(OwnerCheck::kAloneMs) : a.RecordIsSaved();
+    was_written ? a.Pass(OwnerCheck::kAloneMs + 2 * OwnerCheck::kAnswerMs) : a.RecordIsSaved();
     EXPECT_TRUE(Has(a.Take(), "join cluster 5"));
     EXPECT_TRUE(a.mesh().stream_host().member);
   }

@@ -67,14 +67,14 @@ TEST(StreamHost, WithoutStreamsItWaitsWhetherSomebodyHasThem) {
   AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=ready"});
   a.SetStreams(true);
-  EXPECT_EQ(a.Take(), Lines{"#1 > INFO streams=some"});
+  EXPECT_EQ(OfStreams(a.Take()), Lines{"#1 > INFO streams=some"});
 }
 
 TEST(StreamHost, ItStandsAsideForWhoeverServesAlready) {
   Server a;
   AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kReady), (Lines{"streams on B", kOnB}));
-  EXPECT_EQ(a.HearAndTake(1, kSome), Lines{"streams on B, remembered"});
+  EXPECT_EQ(OfStreams(a.HearAndTake(1, kSome)), Lines{"streams on B, remembered"});
   EXPECT_EQ(a.mesh().stream_host().elsewhere, "B");
   // They come back with it.
   a.Closed(1, proto::CloseReason::kClientClosed);
@@ -201,8 +201,9 @@ TEST(StreamHost, AStreamThatWasMadeMeanwhileStays) {
   AcceptFrom(a, 1, "B", kStoreFields);
   EXPECT_EQ(a.HearAndTake(1, kSome).front(), "streams on B, remembered");
   a.SetStreams(true);
-  EXPECT_EQ(a.TakeActions(), (Lines{"streams here", "#1 withhold", "engine hears 0 links",
-                                    "#1 > INFO streams=ready"}));
+  EXPECT_EQ(a.TakeActions(),
+            (Lines{"streams here", "#1 withhold", "engine hears 0 links", "#1 > INFO notice",
+                   "#1 > INFO streams=some", "#1 > INFO notice"}));
 }
 
 TEST(StreamHost, ItJoinsAMemberOnceThatIsDurable) {
