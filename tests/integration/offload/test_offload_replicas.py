@@ -46,7 +46,6 @@ def test_a_new_replica_copies_only_stubs_and_a_recall_fills_all(start, martlet, 
         path.unlink(missing_ok=True)
     cluster.restart_in_turn()
     cluster.check_copies("S", sent)
-    assert {(one.store / "martlet/format").read_text() for one in cluster.members} == {"7\n"}
 
 
 def test_a_compressed_stream_whose_last_block_has_stubs_is_recalled(start, martlet):

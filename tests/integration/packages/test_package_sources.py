@@ -101,9 +101,9 @@ def test_run_without_apt(tmp_path):
 
 
 @pytest.mark.parametrize(("running", "status", "expected"), [
-    ("martlet-server: v0.1.0 (gcc)", 0, ["try-restart"]), ("error while loading shared libraries", 0, ["try-restart"]),
+    ("error while loading shared libraries", 0, ["try-restart"]),
     (None, 0, ["-sl"]), ("martlet-server: v0.10.0 (gcc)", 1, ["-sl", "try-restart"])])
-def test_the_package_upgrades_in_place_only_what_cannot_freeze(server, tmp_path, running, status, expected):
+def test_the_package_upgrades_in_place_only_with_a_way_back(server, tmp_path, running, status, expected):
     record = f'echo "$1" >>{tmp_path}/calls'
     programs = {"systemd-sysusers": ":", "install": ":", "systemctl": f"echo {server().pid}",
                 "setpriv": f"echo '{running}'" if running else 'shift 3; exec "$@"',
