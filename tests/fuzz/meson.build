@@ -49,7 +49,7 @@ fuzz_targets = [
   ['sealed_files', store_dep],
   ['server_info', proto_dep],
   ['store_record', cluster_dep],
-  ['system_request', monitor_dep],
+  ['system_request', [monitor_dep, ops_dep]],
   ['tls_records', transport_dep],
   ['trace_headers', jetstream_dep],
   ['transform', subject_dep],

@@ -104,7 +104,8 @@ def test_debian_packages(root, built):
     (library,) = root.path("/usr/lib").glob("*/libmartlet.so")
     needed = run("nm", "--dynamic", "--undefined-only", library).stdout
     assert all(f" {name}@" in needed for name in ("_Znwm", "_ZdlPvm", "__cxa_begin_catch", "__gxx_personality_v0"))
-    run("/usr/bin/c++", "-std=c++20", ROOT / "tests/embedding/example.cpp", "-o", root.path("/srv/example"), *flags.split())
+    run("/usr/bin/c++", "-std=c++20", ROOT / "tests/embedding/example.cpp", "-o", root.path("/srv/example"),
+        *flags.split())
     with private_network():
         assert "MSG greet.you 1 5" in root.run("/srv/example", user=NOBODY).stdout
 
