@@ -17,6 +17,7 @@ add_project_arguments('-std=c++23', language: 'cpp')
 if not cxx.has_header('format', args: '-std=c++23')
   error('The C++ library lacks <format>. Name that of GCC 16 with --gcc-install-dir in CXXFLAGS')
 endif
+# GCC overlooks [[nodiscard]] on virtual functions (GCC bug 84476), so there CI relies on its build with Clang.
 # Debian's Abseil includes <ciso646>, which answers with a #warning.
 warnings = ['-Werror=unused-result', '-Wconversion', '-Wno-missing-field-initializers', '-Wno-cpp']
 if cxx.get_id() == 'gcc' and get_option('unity') == 'on'

@@ -107,7 +107,7 @@ bool FolderRemover::Save(Removal& removal) {
                         disk.SyncDirectory(kRemovals) && disk.SyncDirectory(".");
   const std::string before =
       is_saved || removal.path.empty() ? std::exchange(removal.path, path) : path;
-  if (!before.empty()) disk.Remove(before);
+  if (!before.empty()) disk.RemoveLeftover(before);
   return is_saved;
 }
 

@@ -118,6 +118,7 @@ TEST(Introductions, FewerGuestsHereOrOnAPeerPutTheLinksInDoubt) {
   script.Take();
   script.Reload(GuardedWith({"10.0.0.2", "10.0.0.3", "10.0.0.4"}));
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{});
+  script.Take();
   script.Reload(GuardedWith({"10.0.0.3"}));
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.2"});
   EXPECT_EQ(ListsSent(script),
