@@ -142,7 +142,7 @@ absl::Status FinishImport(const std::vector<ImportSource>& sources, const std::s
 absl::Status UnlockTarget(store::Disk& to, const JetStreamOptions& options) {
   const auto log = base::Log::Open({.timestamps = false});
   if (!log.ok()) return log.status();
-  const absl::Status status = jetstream::UnlockStreams(to, options, **log);
+  absl::Status status = jetstream::UnlockStreams(to, options, **log);
   if (status.ok()) return status;
   const bool lacks_key = options.key.empty() && absl::IsFailedPrecondition(status);
   return {status.code(),
