@@ -59,7 +59,7 @@ void Introductions::OnList(const Link& teller, const proto::RouteInfo& info) {
     return one.second.until_ms != UINT64_MAX && one.second.address == address;
   });
   has_changed_ = true;
-  has_doubts_ |= info.martlet_narrowed;
+  if (info.martlet_narrowed) has_doubts_ = doubts_gossip_ = true;
 }
 
 void Introductions::OnGossip(const Link& teller, const proto::RouteInfo& info) {
@@ -197,13 +197,20 @@ bool Introductions::Reload(const Settings& before) {
       if (!is_still_listed(route)) std::erase(told.hosts, route.hostname());
     }
   }
-  has_narrowed_ = has_doubts_ = true;
+  has_narrowed_ = has_doubts_ = doubts_gossip_ = true;
   return true;
 }
 
+void Introductions::OnUp(const Link& link) {
+  if (doubts_gossip_ && link.dialled && !IsLocal(link.remote.ip) && !IsOwnChoice(link))
+    doubtful_.insert(link.remote.ip);
+}
+
 std::vector<std::string> Introductions::TakeDoubtful() {
-  if (!std::exchange(has_doubts_, false) || !core_.settings().is_guarded) return {};
-  std::set<std::string> addresses;
+  std::set<std::string> addresses = std::exchange(doubtful_, {});
+  const bool doubts_all = std::exchange(has_doubts_, false);
+  if (!core_.settings().is_guarded) return {};
+  if (!doubts_all) return {addresses.begin(), addresses.end()};
   for (const auto& [id, link] : core_.links().all()) {
     if (!link.closing() && !IsLocal(link.remote.ip) && !IsOwnChoice(link))
       addresses.insert(link.remote.ip);

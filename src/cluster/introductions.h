@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ class Introductions {
   void OnGossip(const Link& teller, const proto::RouteInfo& info);
   /// The links, or the addresses of the configured routes, have changed.
   void OnChange() { has_changed_ = true; }
+  void OnUp(const Link& link);
   void OnClosed(const Link& link);
   /// Returns whether the port admits fewer servers than before.
   bool Reload(const Settings& before);
@@ -79,7 +81,10 @@ class Introductions {
   std::map<std::string, Sent> sent_;   // the same
   bool has_changed_ = true;
   bool has_narrowed_ = false;
-  bool has_doubts_ = false;
+  bool has_doubts_ = false;  // about all links
+  /// Since a reload has left fewer guests, gossip may name a server that is no longer one.
+  bool doubts_gossip_ = false;
+  std::set<std::string> doubtful_;  // addresses
 };
 
 }  // namespace martlet::cluster

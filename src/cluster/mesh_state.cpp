@@ -268,6 +268,7 @@ void Mesh::State::OnUp(Link& link) {
   core_.set_apart(false);  // others have let it in again
   missing_.Remove(link.peer_id);
   failures_.OnUp(link);
+  introductions_.OnUp(link);
   if (readiness_.awaited()) core_.Ping(link);
   if (lost_.OnUp(link) && link.dialled && link.account.empty() && !link.no_pool && core_.pooled()) {
     // Until it was found again it was dialled for its pool alone.

@@ -127,5 +127,16 @@ TEST(Introductions, FewerGuestsHereOrOnAPeerPutTheLinksInDoubt) {
   EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.2"});
 }
 
+TEST(Introductions, AfterFewerGuestsWhoIsDialledOnGossipIsInDoubt) {
+  Script script(GuardedWith({"10.0.0.2", "10.0.0.3"}));
+  JoinFrom(script, 5, "B", "10.0.0.2");
+  script.Reload(GuardedWith({"10.0.0.2"}));
+  EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.2"});
+  script.Hear(5, InfoOf("C", R"("ip":"nats-route://10.0.0.3:1/")"));
+  script.Dialed(6);
+  script.Hear(6, InfoOf("C", kIntroducer));
+  EXPECT_EQ(script.mesh().TakeDoubtful(), Lines{"10.0.0.3"});
+}
+
 }  // namespace
 }  // namespace martlet::cluster
