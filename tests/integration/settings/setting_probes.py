@@ -155,7 +155,7 @@ def logs(pattern):
     """Whether a client that publishes and then breaks the protocol causes such a line."""
     def probe(server):
         begin, mark = len(server.log()), f"mark{next(serial)}"
-        errors(f"PUB a 7\r\npayload\r\n?{mark} \r\n")(server)
+        errors(f"PUB a 7\r\npayload\r\n!{mark} \r\n")(server)
         wait_for(lambda: mark in server.log(), server.log)
         return bool(re.search(pattern, server.log()[begin:], re.MULTILINE))
     return probe
