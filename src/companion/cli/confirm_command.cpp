@@ -7,7 +7,6 @@
 #include <string>
 #include <system_error>
 #include <unistd.h>
-#include <vector>
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
@@ -15,7 +14,6 @@
 #include "base/clock.h"
 #include "base/go_text.h"
 #include "base/unique_fd.h"
-#include "companion/cli/bucket_claims.h"
 #include "companion/cli/log.h"
 #include "companion/cli/verbs.h"
 #include "companion/report/number.h"
@@ -28,8 +26,6 @@ namespace {
 struct ConfirmFlags {
   std::string store_dir;
   bool without_missing = false;
-  std::string config_file;
-  std::vector<std::string> claims;
 };
 
 // A store that no server has opened is not in doubt yet, and a wrong path must confirm nothing.
@@ -68,12 +64,6 @@ absl::StatusOr<int> ConfirmStore(const ConfirmFlags& flags) {
   return 0;
 }
 
-absl::StatusOr<int> Confirm(const ConfirmFlags& flags) {
-  if (!flags.claims.empty()) return RemoveClaims(flags.config_file, flags.claims);
-  if (flags.store_dir.empty()) return absl::InvalidArgumentError("DIR is required; see --help");
-  return ConfirmStore(flags);
-}
-
 }  // namespace
 
 void AddConfirmCommand(CLI::App& jetstream, Program& program) {
@@ -82,27 +72,11 @@ void AddConfirmCommand(CLI::App& jetstream, Program& program) {
       "confirm",
       "Let a server use an empty, copied, moved or outdated store from its next start. This gives "
       "up the messages that only another copy or an earlier store has");
-  CLI::Option* const directory = command->add_option(
-      "DIR", flags->store_dir, "The store_dir of the server, which may be running");
-  command
-      ->add_flag("--without-missing", flags->without_missing,
-                 "Do not wait for missing servers, and give up what only they have")
-      ->needs(directory);
-  CLI::Option* const file =
-      command
-          ->add_option("-c,--config", flags->config_file,
-                       "The server's configuration file, which names the bucket")
-          ->type_name("FILE");
-  CLI::Option* const claims =
-      command
-          ->add_option(
-              "--claim", flags->claims,
-              "Instead of DIR: confirm that the copy with this claim in the bucket is gone "
-              "for good, so that the server deletes unused objects again")
-          ->type_name("FOLDER/claim-ID");
-  claims->needs(file)->excludes(directory);
-  file->needs(claims);
-  command->callback([&program, flags] { program.run = [flags] { return Confirm(*flags); }; });
+  command->add_option("DIR", flags->store_dir, "The store_dir of the server, which may be running")
+      ->required();
+  command->add_flag("--without-missing", flags->without_missing,
+                    "Do not wait for missing servers, and give up what only they have");
+  command->callback([&program, flags] { program.run = [flags] { return ConfirmStore(*flags); }; });
 }
 
 }  // namespace martlet::cli

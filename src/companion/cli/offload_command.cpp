@@ -102,9 +102,8 @@ class OffloadCommand {
       return absl::FailedPreconditionError(
           absl::StrCat("the folder has ", claims.size(),
                        " claims, and needs exactly one: start the store that "
-                       "stays, and follow the cleanup_error in its stream's info"));
-    return GrantAndWait(claims.front(),
-                        "It goes on by itself once it runs and all servers are upgraded");
+                       "stays, and follow the error in its stream's info"));
+    return GrantAndWait(claims.front(), "If it runs, the error in its info says how to go on");
   }
 
   absl::StatusOr<int> AttachFolder() {
@@ -112,7 +111,7 @@ class OffloadCommand {
     if (head_.content.empty())
       return absl::FailedPreconditionError(
           "the folder's manifest is missing or damaged; one of "
-          "release 0.3.0 gets it only from 'martlet offload convert'");
+          "release 0.3.0 gets it only while its stream runs");
     if (!Claims().empty() && !flags_.forces)
       return absl::FailedPreconditionError(absl::StrCat(
           "release 0.3.0 has used the folder since its manifest was written, so that lacks later "

@@ -8,7 +8,6 @@
 #include "jetstream/api/stream_info.h"
 #include "jetstream/backup/stream_backup.h"
 #include "jetstream/backup/stream_restore.h"
-#include "jetstream/offload/shard_offload.h"
 #include "jetstream/stream/withheld_subjects.h"
 #include "jetstream/supercluster/requests.h"
 #include "subject/reserved.h"
@@ -32,12 +31,10 @@ struct RestoreRequest {
 };
 
 ApiError CheckAttach(const Context& context, const StreamConfig& config) {
-  const std::string lacking = context.engine.offload->ServersWithoutManifests();
   const std::string wrong =
       context.settings.options.offload.url.empty() ? "this server has no jetstream.offload block"
       : config.storage != Storage::kFile || context.disk == nullptr ? "it needs file storage"
-      : lacking.empty()                                             ? ""
-                        : "it needs an upgrade of " + lacking;
+                                                                    : "";
   return wrong.empty() ? ApiError() : ApiError{10062, "cannot attach a folder: " + wrong, 500};
 }
 

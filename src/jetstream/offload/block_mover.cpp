@@ -15,9 +15,10 @@ namespace martlet::jetstream {
 
 void BlockMover::Work() {
   FollowLog();
+  if (state().empty()) return;
   // Before the first stubs. A start has rebuilt what was missing.
-  if (has_manifest_) store::LogStubs(log()).blocks().files()->inventory().MarkWhole();
-  if (state().empty() || !IsDue(retry_.not_before_ms)) return;
+  store::LogStubs(log()).blocks().files()->inventory().MarkWhole();
+  if (!IsDue(retry_.not_before_ms)) return;
   if (recall_ == 0) return draft_ != nullptr ? ContinueDraft() : BeginDraft();
   // Or a start would make stubs again.
   if (state().is_saved()) log().offloaded_bytes() > 0 ? Restore() : ReportRecalled();
@@ -25,10 +26,7 @@ void BlockMover::Work() {
 
 void BlockMover::FollowLog() {
   const OffloadFolder& folder = state().folder();
-  if (log_.lock() == shared_log() && folder_ == folder.name && recall_ == folder.recall &&
-      has_manifest_ == folder.manifest.has_value())
-    return;
-  has_manifest_ = folder.manifest.has_value();
+  if (log_.lock() == shared_log() && folder_ == folder.name && recall_ == folder.recall) return;
   log_ = shared_log();
   folder_ = folder.name;
   recall_ = folder.recall;
@@ -67,7 +65,7 @@ store::LogBlock* BlockMover::NextBlock(absl::FunctionRef<bool(const store::LogBl
 
 const store::LogBlock& BlockMover::LastToJoin(const store::LogBlock& block) const {
   const OffloadObject* const object = state().Find(block.Previous(UINT64_MAX));
-  if (!has_manifest_ || object == nullptr || block.first <= changing_up_to_) return block;
+  if (object == nullptr || block.first <= changing_up_to_) return block;
   return store::LogStubs(log()).LastToJoin(block, std::min(object->last, state().saved_up_to()),
                                            shard_.ObjectBytes());
 }

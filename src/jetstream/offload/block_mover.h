@@ -59,7 +59,6 @@ class BlockMover final : public OffloadPart {
   std::weak_ptr<store::MessageLog> log_;
   std::string folder_;
   uint64_t recall_ = 0;
-  bool has_manifest_ = false;
 
   OffloadRetry retry_;
   uint64_t next_ = 0;                // blocks before it need nothing, or are postponed

@@ -41,8 +41,7 @@ class BucketRestore {
   virtual void OnFailed() {}
 };
 
-/// Uploads the messages that the draft gets, into a new folder. Null: the stream does not offload,
-/// or a server needs an upgrade.
+/// Uploads the messages that the draft gets, into a new folder. Null: the stream does not offload.
 std::unique_ptr<BucketRestore> UploadWhileRestoring(Context& context, StreamDraft& draft);
 /// Reads the objects of a folder, one for each chunk.
 std::unique_ptr<BucketRestore> AttachFolder(Context& context, StreamDraft& draft,

@@ -1,6 +1,5 @@
 #include "jetstream/offload/folder_remover.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -49,22 +48,6 @@ absl::Status FolderRemover::Mark(bucket::Bucket& bucket, const OffloadFolder& fo
   return status;
 }
 
-// The claims go first, so that of two copies that end together at least one finds itself alone.
-absl::Status FolderRemover::DeleteListed(bucket::Bucket& bucket, const Removal& removal) {
-  const OffloadFolder& folder = removal.folder;
-  std::vector<std::string> names;
-  names.reserve(folder.claims.size());
-  for (const uint64_t claim : folder.claims) names.push_back(ClaimName(claim));
-  absl::Status status = DeleteAll(bucket, folder.name, names);
-  if (status.ok()) status = bucket.List(folder.name, "", names);
-  if (!status.ok() || !removal.is_after_grace || !ListedClaims(names, folder).foreign_claim.empty())
-    return status;
-  std::erase_if(names, [&](const std::string& name) {
-    return !name.starts_with(kRecalledPrefix) && !std::ranges::binary_search(removal.names, name);
-  });
-  return DeleteAll(bucket, folder.name, names);
-}
-
 void FolderRemover::Resume() {
   must_load_ = true;
   WantWork();
@@ -73,17 +56,10 @@ void FolderRemover::Resume() {
 bool FolderRemover::AddAround(const OffloadState& state, const std::string& files,
                               absl::FunctionRef<bool()> end) {
   const bool is_copy = state.store() != engine_.offload->StoreIdentity();
-  if (state.empty() || state.is_malformed() || (is_copy && state.folder().manifest)) return end();
+  if (state.empty() || state.is_malformed() || is_copy) return end();
   Removal removal = {
       .folder = {.name = state.folder().name, .key = {}, .manifest = state.folder().manifest},
-      .files = files,
-      .is_after_grace = engine_.timers.now() >= state.deletes_from_ms};
-  if (!is_copy) removal.folder.claims = state.folder().claims;
-  if (!removal.folder.manifest) {
-    removal.names = state.removals();
-    for (const OffloadObject& object : state.objects()) AddFilesOf(object, removal.names);
-    std::ranges::sort(removal.names);
-  }
+      .files = files};
   // A full disk must not prevent the deletion that makes room.
   const bool is_saved = Save(removal);
   const bool has_ended = end();
@@ -158,11 +134,15 @@ void FolderRemover::Begin() {
       return;
     }
   }
+  if (!present_.folder.manifest) {
+    ReportLeft("it has no manifest that names its owner");
+    engine_.disk->RemoveLeftover(present_.path);
+    return;
+  }
   outcome_ = std::make_shared<Outcome>(Outcome::kDone);
   job_ = std::make_unique<BucketJob>(
       engine_, engine_.offload->cleanup,
       [own = present_, outcome = outcome_](bucket::Bucket& bucket) {
-        if (!own.folder.manifest) return DeleteListed(bucket, own);
         return own.is_marked ? EmptyFolder(bucket, own.folder.name)
                              : Mark(bucket, own.folder, *outcome);
       },
@@ -182,20 +162,23 @@ void FolderRemover::EndPass() {
     (void)Save(present_);  // the second pass may find no manifest any more
     pause_ms = 0;
   } else if (error_.empty()) {
-    if (*outcome_ == Outcome::kNoConditions)
-      engine_.host.Report(base::LogLevel::kWarning,
-                          "JetStream leaves the folder " + present_.folder.name +
-                              " in the bucket, whose service has no conditional writes; 'martlet "
-                              "offload remove' deletes it");
+    if (*outcome_ == Outcome::kNoConditions) ReportLeft("the service has no conditional writes");
     // The first generation may be on its way too.
-    const std::optional<ManifestRecord>& manifest = present_.folder.manifest;
-    if (present_.is_last_pass || (manifest && manifest->written != 0 && !present_.is_marked)) {
+    if (present_.is_last_pass ||
+        (present_.folder.manifest.value().written != 0 && !present_.is_marked)) {
       engine_.disk->RemoveLeftover(present_.path);
       return;
     }
-    present_.is_after_grace = present_.is_last_pass = true;
+    present_.is_last_pass = true;
   }
   waiting_.emplace(engine_.timers.now() + pause_ms, std::move(present_));
+}
+
+void FolderRemover::ReportLeft(const char* why) {
+  engine_.host.Report(
+      base::LogLevel::kWarning,
+      absl::StrCat("JetStream leaves the folder ", present_.folder.name, " in the bucket, because ",
+                   why, "; 'martlet offload remove' deletes it"));
 }
 
 }  // namespace martlet::jetstream

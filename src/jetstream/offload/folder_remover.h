@@ -5,7 +5,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include <absl/functional/function_ref.h>
 
@@ -43,23 +42,19 @@ class FolderRemover {
     OffloadFolder folder;  // without its key
     std::string files;
     std::string path = {};
-    std::vector<std::string> names = {};  // without a manifest, only these are deleted
-    bool is_marked = false;               // the manifest has recorded the removal
-    bool is_after_grace = false;
+    bool is_marked = false;  // the manifest has recorded the removal
     bool is_last_pass = false;
 
     template <class F, class Self>
     static void Fields(F& field, Self& self) {
       field("folder", self.folder);
       field("files", self.files);
-      field.Optional("names", self.names);
       field.Optional("marked", self.is_marked);
     }
   };
   enum class Outcome : uint8_t { kDone, kMarked, kNoConditions };
 
   static absl::Status Mark(bucket::Bucket& bucket, const OffloadFolder& folder, Outcome& outcome);
-  static absl::Status DeleteListed(bucket::Bucket& bucket, const Removal& removal);
 
   /// Into a new file.
   bool Save(Removal& removal);
@@ -68,6 +63,7 @@ class FolderRemover {
   bool Load();
   void Begin();
   void EndPass();
+  void ReportLeft(const char* why);
 
   EngineContext& engine_;
   std::multimap<uint64_t, Removal> waiting_;  // by when

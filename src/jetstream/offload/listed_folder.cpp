@@ -3,10 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstddef>
 #include <optional>
 #include <set>
-#include <utility>
 
 #include <absl/strings/str_cat.h>
 
@@ -47,8 +45,6 @@ void AddFilesOf(const OffloadObject& object, std::vector<std::string>& names) {
   if (object.removals_id != 0) names.push_back(RemovalsName(object));
 }
 
-std::string ClaimName(uint64_t claim) { return absl::StrCat(kClaimPrefix, absl::Hex(claim)); }
-
 std::string RecalledName(uint64_t recall, uint64_t member) {
   return absl::StrCat(kRecalledPrefix, absl::Hex(recall), "-", absl::Hex(member));
 }
@@ -66,29 +62,21 @@ bool IsOwnName(std::string_view name) {
                              [&](std::string_view one) { return name.starts_with(one); });
 }
 
-ListedClaims::ListedClaims(const std::vector<std::string>& names, const OffloadFolder& folder) {
-  std::set<std::string> known;
-  for (const uint64_t claim : folder.claims) known.insert(ClaimName(claim));
+std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::string>& names,
+                                                      const OffloadFolder& folder) {
+  std::optional<uint64_t> own;
   for (const std::string& name : names) {
     if (!IsOwnName(name) || !name.starts_with(kClaimPrefix)) continue;
-    if (!known.contains(name)) {
-      foreign_claim = name;
-    } else if (name == ClaimName(folder.claims.back())) {
-      has_own_claim = true;
-    } else {
-      old_claims.push_back(name);
-    }
+    const auto known = std::ranges::find(folder.claims, name, [](uint64_t claim) {
+      return absl::StrCat(kClaimPrefix, absl::Hex(claim));
+    });
+    if (known == folder.claims.end())
+      return std::unexpected("another copy of this store has left the file " + name + " there");
+    own = *known;
   }
-}
-
-void AddClaim(uint64_t claim, const std::vector<std::string>& names, OffloadFolder& folder) {
-  constexpr size_t kKept = 16;
-  const std::vector<uint64_t> before = std::exchange(folder.claims, {});
-  for (size_t at = 0; at < before.size(); ++at) {
-    if (at + kKept >= before.size() || std::ranges::count(names, ClaimName(before[at])) > 0)
-      folder.claims.push_back(before[at]);
-  }
-  folder.claims.push_back(claim);
+  if (own) return *own;
+  return std::unexpected(
+      "its claim is missing; check the mount, and that all servers have the same url as before");
 }
 
 std::vector<OffloadObject> MissingObjects(const std::vector<std::string>& names,
@@ -125,8 +113,7 @@ std::vector<std::string> ObsoleteFiles(const std::vector<std::string>& names,
     const bool is_old_part =
         name.starts_with(kManifestPartPrefix) &&
         NumberInName(name.substr(kManifestPartPrefix.size()), 10).value_or(base) < base;
-    const bool is_old_claim =
-        std::ranges::any_of(folder.claims, [&](uint64_t one) { return name == ClaimName(one); });
+    const bool is_old_claim = name.starts_with(kClaimPrefix) && name != kPermanentClaim;
     if (IsOwnName(name) && (is_old_part || is_old_claim || name.starts_with(bucket::kDraftPrefix) ||
                             (name.starts_with(kRecalledPrefix) && folder.recall == 0)))
       obsolete.emplace_back(name);

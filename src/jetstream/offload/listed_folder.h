@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -11,11 +12,6 @@
 
 namespace martlet::jetstream {
 
-/// In a folder without a manifest, a leader looks for its claim so often, and writes a new one if
-/// that has gone.
-inline constexpr uint64_t kClaimCheckMs = 30'000;
-/// There, a run that has removed an inherited claim deletes no object for so long.
-inline constexpr uint64_t kClaimGraceMs = 75'000;
 /// An upload that has failed or was abandoned can still arrive. After this time it is looked for.
 inline constexpr uint64_t kLateUploadMs = 75'000;
 
@@ -23,7 +19,8 @@ inline constexpr const char* kObjectPrefix = "data-";
 inline constexpr const char* kClaimPrefix = "claim-";
 inline constexpr const char* kRecalledPrefix = "recalled-";
 inline constexpr const char* kManifestName = "manifest";
-/// 0.3.0 takes it for the claim of another copy, and so deletes nothing.
+/// Conditional writes are tried on it. A copy of the store from before the folder's conversion,
+/// if release 0.4.0 runs it, takes it for a foreign claim, and so deletes nothing.
 inline constexpr const char* kPermanentClaim = "claim-manifest";
 
 std::string ObjectName(const OffloadObject& object);
@@ -32,7 +29,6 @@ bool IsObjectOf(std::string_view name, uint64_t sequence);
 /// REQUIRES: it has a removals_id.
 std::string RemovalsName(const OffloadObject& object);
 void AddFilesOf(const OffloadObject& object, std::vector<std::string>& names);
-std::string ClaimName(uint64_t claim);
 /// A member writes it when it needs no object any more.
 std::string RecalledName(uint64_t recall, uint64_t member);
 /// An earlier head, on which later ones build.
@@ -45,18 +41,10 @@ inline uint64_t UploadId(uint64_t owner, uint64_t random) {
   return owner << 32U | (random & UINT32_MAX);
 }
 
-/// In a folder without a manifest, each copy of the stream keeps a *claim*. While there is a
-/// foreign one, nobody deletes an object.
-struct ListedClaims {
-  ListedClaims(const std::vector<std::string>& names, const OffloadFolder& folder);
-
-  bool has_own_claim = false;           // the one in force
-  std::vector<std::string> old_claims;  // of this stream
-  std::string foreign_claim;            // one of them
-};
-
-/// Adds a claim. Of the earlier ones it keeps those among `names`, and a few that may yet arrive.
-void AddClaim(uint64_t claim, const std::vector<std::string>& names, OffloadFolder& folder);
+/// In the layout of 0.3.0, each copy of a store that has run has left a *claim* in the folder.
+/// Returns one of this stream's if `names` has no other claim, and otherwise what is in the way.
+std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::string>& names,
+                                                      const OffloadFolder& folder);
 
 /// Those that `names` lacks.
 std::vector<OffloadObject> MissingObjects(const std::vector<std::string>& names,
@@ -66,8 +54,8 @@ std::vector<OffloadObject> MissingObjects(const std::vector<std::string>& names,
 /// REQUIRES: the folder has a manifest, and no upload is under way.
 std::vector<std::string> AbandonedUploads(const std::vector<std::string>& names,
                                           const OffloadState& state);
-/// Files without messages that have served: parts of the manifest before `base`, drafts, and the
-/// reports of a recall that has ended.
+/// Files without messages that have served: parts of the manifest before `base`, drafts, claims,
+/// and the reports of a recall that has ended.
 std::vector<std::string> ObsoleteFiles(const std::vector<std::string>& names,
                                        const OffloadFolder& folder, uint64_t base);
 

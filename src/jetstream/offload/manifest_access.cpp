@@ -154,6 +154,10 @@ absl::Status GrantFolder(bucket::Bucket& bucket, const std::string& folder, uint
   return status;
 }
 
+absl::Status GrantFirstHead(bucket::Bucket& bucket, const std::string& folder, uint64_t claim) {
+  return SwapHead(bucket, folder, {}, {.token = claim, .is_granted = true});
+}
+
 absl::Status MarkRemoved(bucket::Bucket& bucket, const std::string& folder,
                          const StoredHead& stored) {
   ManifestHead head = stored.head;

@@ -54,6 +54,8 @@ absl::StatusOr<bool> HonorsConditions(bucket::Bucket& bucket, const std::string&
 
 /// For an operator: makes the store with that token the owner, and every other one a reader.
 absl::Status GrantFolder(bucket::Bucket& bucket, const std::string& folder, uint64_t token);
+/// Grants a folder that has no head to one of its claims. kAborted: it has a head by now.
+absl::Status GrantFirstHead(bucket::Bucket& bucket, const std::string& folder, uint64_t claim);
 /// Records the removal of the whole folder. kAborted: the head is another one by now.
 absl::Status MarkRemoved(bucket::Bucket& bucket, const std::string& folder,
                          const StoredHead& stored);

@@ -21,7 +21,8 @@ void ManifestFollower::Step(const ManifestHead& head, const FolderSecrets& secre
   if (is_idle()) {
     const auto names = std::make_shared<OffloadSteps::Names>();
     const auto manifest = std::make_shared<absl::StatusOr<Manifest>>();
-    const bool descends = IsSuccessor(state().folder().manifest.value(), head);
+    const std::optional<ManifestRecord>& own = state().folder().manifest;
+    const bool descends = own && IsSuccessor(*own, head);
     return steps_.Call(
         [=](bucket::Bucket& bucket) {
           absl::Status listed = bucket.List(secrets.folder, "", *names);
@@ -54,7 +55,7 @@ void ManifestFollower::Plan(const OffloadSteps::Names& names,
   has_all_ = false;
   // Or this may be the empty directory under a mount.
   if (!listed.contains(kManifestName)) return;
-  const uint64_t published = state().folder().manifest.value().published_up_to;
+  const uint64_t published = state().published_up_to();
   removed_up_to_ = 0;
   for (const OffloadObject& row : state().objects()) {
     const std::vector<store::SequenceRange> all = {{row.first, row.last}};

@@ -25,7 +25,7 @@ struct ManifestHead {
   std::string server = {};
   int64_t written_ns = 0;
   uint64_t token = 0;
-  bool is_granted = false;  // an operator has set the token
+  bool is_granted = false;  // an operator or a conversion has set the token
   bool is_removed = false;  // for good: anybody may delete all files of the folder
   uint64_t owner = 0;
   uint64_t number = 0;

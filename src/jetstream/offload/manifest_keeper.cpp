@@ -53,7 +53,11 @@ bool ManifestKeeper::TryStep() {
 bool ManifestKeeper::is_copy() const { return state().store() != shard_.StoreIdentity(); }
 
 bool ManifestKeeper::is_granted() const {
-  return found_.head.is_granted && !found_.head.is_removed && found_.head.token == offer_;
+  const ManifestHead& head = found_.head;
+  // A copy of the files has inherited the claims of its original.
+  return head.is_granted && !head.is_removed &&
+         (head.token == offer_ ||
+          (!is_copy() && std::ranges::count(state().folder().claims, head.token) > 0));
 }
 
 bool ManifestKeeper::may_be_outdated() const {
@@ -74,7 +78,8 @@ void ManifestKeeper::Judge(StoredHead found) {
   }
   found_ = std::move(found);
   found_.file = {"", found_.exists() ? "read" : ""};
-  standing_ = !is_copy() && found_.IsOwnedBy(record()) ? Standing::kOwner : Standing::kReader;
+  const std::optional<ManifestRecord>& own = state().folder().manifest;
+  standing_ = !is_copy() && own && found_.IsOwnedBy(*own) ? Standing::kOwner : Standing::kReader;
   if (standing_ == Standing::kReader) base::RareState("a store only reads its folder");
   checked_at_ms_ = now_ms();
   check_at_ms_ = standing_ == Standing::kOwner ? UINT64_MAX : now_ms() + kReaderCheckMs;
@@ -123,10 +128,28 @@ bool ManifestKeeper::TryCheck() {
       [this, outcome] {
         wrapping_key_ = outcome->secrets.wrapping_key;
         config_ = std::move(outcome->config);
+        if (!state().folder().manifest && !is_copy() && !outcome->found.exists()) return Convert();
         Judge(std::move(outcome->found));
       });
   steps_.ExpectSoon();
   return true;
+}
+
+// It only writes a grant, so the bucket decides between stores that have the same claim.
+// TryTakeOver() goes on from there, and so does a leader of release 0.4.0.
+void ManifestKeeper::Convert() {
+  const std::string folder = state().folder().name;
+  steps_.List(folder, kClaimPrefix, [this, folder](const OffloadSteps::Names& names) {
+    const auto claim = UncontestedClaim(names, state().folder());
+    if (!claim) {
+      claim_obstacle_ = claim.error();
+      return Judge({});
+    }
+    // The check is still due, and reads the outcome.
+    steps_.Call([folder, token = *claim](
+                    bucket::Bucket& bucket) { return GrantFirstHead(bucket, folder, token); },
+                [] {});
+  });
 }
 
 void ManifestKeeper::Prepare(OffloadChange& change) {
@@ -245,20 +268,24 @@ bool ManifestKeeper::TryFollow() {
 }
 
 bool ManifestKeeper::TryTakeOver() {
-  // A manifest that cannot be read must not keep the operator from replacing it.
-  if (!is_granted() || (followed_token_ != offer_ && follow_retry_.error.empty()) ||
-      !steps_.Begin(retry_))
-    return false;
   const ManifestHead& head = found_.head;
+  const bool has_followed = followed_token_ == head.token;
+  // A manifest that cannot be read must not keep the operator from replacing it.
+  if (!is_granted() || (!has_followed && follow_retry_.error.empty()) || !steps_.Begin(retry_))
+    return false;
   // With another owner, the objects that only the former one lists never count as abandoned.
-  const bool has_all = followed_token_ == offer_ && follower_.has_all();
-  OffloadChange change = {.folder = state().folder(), .forgets_removals = true};
-  change.folder.manifest = {has_all ? head.owner : shard_.NewOwner(), offer_, head.number,
-                            shard_.NewId(), record().published_up_to};
-  steps_.Record(std::move(change), [this] {
-    context_.host.Report(base::LogLevel::kInfo, "JetStream stream '" + context_.stream->Label() +
-                                                    "' owns its folder " + state().folder().name +
-                                                    " now, as an operator has confirmed");
+  const bool has_all = has_followed && follower_.has_all();
+  // Only the store with the folder's claim knows that no other one has owned it since its removals.
+  const bool converts = is_granted_to_claim();
+  OffloadChange change = {.folder = state().folder(), .forgets_removals = !converts};
+  change.folder.manifest = {has_all ? head.owner : shard_.NewOwner(), head.token, head.number,
+                            shard_.NewId(), state().published_up_to()};
+  steps_.Record(std::move(change), [this, converts] {
+    context_.host.Report(base::LogLevel::kInfo,
+                         absl::StrCat("JetStream stream '", context_.stream->Label(),
+                                      "' owns its folder ", state().folder().name,
+                                      converts ? " now, and gives it a manifest"
+                                               : " now, as an operator has confirmed"));
     follower_.Reset();
     follow_retry_ = {};
     changes_.reset();
@@ -269,12 +296,18 @@ bool ManifestKeeper::TryTakeOver() {
 }
 
 std::string ManifestKeeper::Error() const {
-  if (!retry_.error.empty() || standing_ != Standing::kReader) return retry_.error;
+  if (!retry_.error.empty() || standing_ != Standing::kReader || is_granted_to_claim())
+    return retry_.error;
   const ManifestHead& head = found_.head;
   const std::string& folder = state().folder().name;
   if (head.is_removed) return "another copy of this stream was deleted, with the folder " + folder;
+  const std::string not_converted = is_copy() ? "this store is a copy"
+                                    : found_.exists()
+                                        ? "this store does not know the manifest there"
+                                        : claim_obstacle_;
   const std::string why =
-      !found_.exists()      ? "its manifest is missing; check the mount, and that all servers have "
+      !state().folder().manifest ? "it has the layout of release 0.3.0, and " + not_converted
+      : !found_.exists()    ? "its manifest is missing; check the mount, and that all servers have "
                               "the same url as before"
       : found_.is_damaged() ? "its manifest is damaged"
       : found_.IsOwnedBy(record())
@@ -284,7 +317,7 @@ std::string ManifestKeeper::Error() const {
   return absl::StrCat(
       "the stream only reads its folder, because ", why,
       ". If this is the copy that stays, run 'martlet offload confirm --config FILE ", folder, "/",
-      absl::Hex(offer_), "/", record().published_up_to, "' with this server's configuration");
+      absl::Hex(offer_), "/", state().published_up_to(), "' with this server's configuration");
 }
 
 std::string ManifestKeeper::CleanupError() const {

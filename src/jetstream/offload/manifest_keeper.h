@@ -28,7 +28,7 @@ class ManifestKeeper final : public OffloadPart {
         check_(check),
         unswept_up_to_(state().empty() ? 0 : log().state().last_sequence) {}
 
-  /// REQUIRES: the folder has a ManifestRecord.
+  /// REQUIRES: the stream has a folder.
   bool TryStep();
   /// Whether it owns the folder, and the manifest has all changes so far.
   bool may_change() const { return standing_ == Standing::kOwner && record().next == 0; }
@@ -53,13 +53,16 @@ class ManifestKeeper final : public OffloadPart {
  private:
   enum class Standing : uint8_t { kUnknown, kOwner, kReader };
 
+  /// REQUIRES: the folder is converted, as an owner's always is.
   const ManifestRecord& record() const { return state().folder().manifest.value(); }
   bool is_copy() const;
   bool is_granted() const;
+  bool is_granted_to_claim() const { return is_granted() && found_.head.token != offer_; }
   FolderSecrets Secrets() const;
   void Judge(StoredHead found);
 
   bool TryCheck();
+  void Convert();
   bool TryPublish();
   void Write(bool has_all);
   bool TryProbe();
@@ -81,7 +84,8 @@ class ManifestKeeper final : public OffloadPart {
   std::optional<bool> honors_conditions_;
   std::optional<ManifestContent> changes_;  // of the next generation, if this leader has made it
   std::optional<std::string> config_;       // in the manifest; nothing: that needs another key
-  /// An operator's grant counts only for this token. It is not stored, so no snapshot has it.
+  std::string claim_obstacle_;              // why the last Convert() has not written a head
+  /// `martlet offload confirm` grants this token. It is not stored, so no snapshot has it.
   uint64_t offer_ = 0;
   uint64_t followed_token_ = 0;
   uint64_t follow_again_at_ms_ = 0;

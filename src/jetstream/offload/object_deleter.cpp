@@ -5,7 +5,6 @@
 
 #include <absl/status/statusor.h>
 
-#include "jetstream/offload/listed_folder.h"
 #include "jetstream/offload/manifest_access.h"
 #include "jetstream/offload/shard_offload.h"
 
@@ -15,17 +14,11 @@ namespace {
 // The stream may have written further generations since the job was made. Another copy cannot have
 // done so, because only a grant interrupts a line of generations, and that changes `base`.
 absl::StatusOr<bool> MayStillDelete(bucket::Bucket& bucket, const OffloadFolder& folder) {
-  if (folder.manifest) {
-    StoredHead stored;
-    if (absl::Status got = ReadHead(bucket, folder.name, stored); !got.ok()) return got;
-    return stored.IsOwnedBy(*folder.manifest) ||
-           (IsSuccessor(*folder.manifest, stored.head) && !stored.head.is_granted &&
-            stored.head.base <= folder.manifest->number);
-  }
-  std::vector<std::string> names;
-  if (absl::Status got = bucket.List(folder.name, kClaimPrefix, names); !got.ok()) return got;
-  const ListedClaims claims(names, folder);
-  return claims.has_own_claim && claims.foreign_claim.empty();
+  const ManifestRecord& own = folder.manifest.value();
+  StoredHead stored;
+  if (absl::Status got = ReadHead(bucket, folder.name, stored); !got.ok()) return got;
+  return stored.IsOwnedBy(own) || (IsSuccessor(own, stored.head) && !stored.head.is_granted &&
+                                   stored.head.base <= own.number);
 }
 
 }  // namespace
@@ -70,7 +63,7 @@ void ObjectDeleter::Conclude() {
     retry_.Fail(job_->error(), now_ms());
   } else {
     retry_ = {};
-    // The leader is renewing its claim, or will soon report that the folder is not its own.
+    // The leader will soon report that the folder is not its own.
     if (outcome_->deleted.empty()) retry_.not_before_ms = now_ms() + kOwnerRetryMs;
   }
   job_.reset();

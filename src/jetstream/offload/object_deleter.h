@@ -14,7 +14,7 @@
 namespace martlet::jetstream {
 
 /// No name is used twice, so it does not matter how late a deletion arrives. Each job first checks
-/// that the stream still owns the manifest, or has the only claim.
+/// that the stream still owns the manifest.
 ///
 /// Ownership: that of an OffloadLeader.
 /// Bound:     one job of kNamesInJob, so that streams take turns.

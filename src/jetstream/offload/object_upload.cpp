@@ -77,9 +77,9 @@ void ObjectUpload::Send() {
     const std::vector<std::string> parts = builder->Seal(folder.key, compresses);
     if (parts.empty()) return absl::InternalError("the stream's key is invalid");
     // Without it this may be the empty directory under a mount.
-    const std::string mark = folder.manifest ? kManifestName : ClaimName(folder.claims.back());
     std::string byte;
-    if (absl::Status got = bucket.Get(folder.name + "/" + mark, 0, 1, byte); !got.ok()) return got;
+    if (absl::Status got = bucket.Get(folder.name + "/" + kManifestName, 0, 1, byte); !got.ok())
+      return got;
     const std::string name = folder.name + "/" + ObjectName(builder->object());
     absl::Status status = bucket.PutVerified(name, parts);
     if (!status.ok()) bucket.Delete(name).IgnoreError();  // or a sweep does

@@ -15,6 +15,7 @@
 namespace martlet::jetstream {
 namespace {
 
+constexpr uint64_t kAgeCheckMs = 30'000;
 constexpr uint64_t kDecideMs = 1000;
 constexpr uint64_t kGatherObjectMs = 10'000;
 
@@ -22,15 +23,14 @@ constexpr uint64_t kGatherObjectMs = 10'000;
 
 void OffloadLeader::Work() {
   const bool has_ended = steps_.Continue();
-  deleter_.Work(has_manifest() ? manifest_->may_delete() : claims_->may_delete());
+  deleter_.Work(has_folder() && manifest_->may_delete());
   check_.Work();
   RemoveReturnedStubs();
-  if (has_manifest() && !(reader_.error().empty() && check_.Error().empty()))
+  if (has_folder() && !(reader_.error().empty() && check_.Error().empty()))
     manifest_->OnUnreadable();
-  reader_.set_may_be_outdated(has_manifest() && obstacle_.empty() && manifest_->may_be_outdated());
+  reader_.set_may_be_outdated(has_folder() && obstacle_.empty() && manifest_->may_be_outdated());
   if (steps_.is_busy() || (!has_ended && !IsDue(decides_at_ms_))) return;
-  if (std::exchange(is_uploading_, false))
-    has_manifest() ? manifest_->OnDoubt(uploads_up_to_) : claims_->OnDoubt();
+  if (std::exchange(is_uploading_, false)) manifest_->OnDoubt(uploads_up_to_);
   decides_at_ms_ = now_ms() + kDecideMs;
   obstacle_ = Obstacle();
   obstacle_.empty() ? Decide() : WakeAt(decides_at_ms_);
@@ -40,8 +40,7 @@ bool OffloadLeader::AwaitsErasure(uint64_t sequence) {
   const OffloadObject* const object = state().Find(sequence);
   const auto covers = [&](const std::string& name) { return IsObjectOf(name, sequence); };
   if ((object == nullptr || !object->has_erased) && !steps_.has_erased() &&
-      std::ranges::none_of(state().removals(), covers) &&
-      !(has_manifest() && manifest_->AwaitsSweep(sequence)))
+      std::ranges::none_of(state().removals(), covers) && !manifest_->AwaitsSweep(sequence))
     return false;
   decides_at_ms_ = 0;
   if (context_.member != nullptr && !state().is_saved()) context_.member->SaveBy(now_ms());
@@ -71,7 +70,6 @@ std::string OffloadLeader::Obstacle() const {
     return state().is_saved() || context_.stream->storage().SaveOffload()
                ? ""
                : "cannot save the list of objects: " + context_.disk->error();
-  // An earlier release would stop at the first entry.
   const std::string lacking = state().empty() ? context_.engine.registry->ServersWithout(
                                                     context_.engine, &ServerRecord::has_offload)
                                               : "";
@@ -80,10 +78,9 @@ std::string OffloadLeader::Obstacle() const {
 
 void OffloadLeader::Decide() {
   if (state().empty()) return void(TryCreateFolder());
-  if (TryFollowRecall() || TryEndRecall() || TryForgetDeleted() ||
-      (has_manifest() ? manifest_->TryStep() || !manifest_->may_change()
-                      : claims_->TryStep() || !claims_->is_claimed()) ||
-      TryDrop() || TryRecordFirstSequence() || TryRecordRemovals() || TryUseObjectKeys())
+  if (TryFollowRecall() || TryEndRecall() || TryForgetDeleted() || manifest_->TryStep() ||
+      !manifest_->may_change() || TryDrop() || TryRecordFirstSequence() || TryRecordRemovals() ||
+      TryUseObjectKeys())
     return;
   // They take turns, since either can have a long backlog.
   if (std::exchange(has_rewritten_, false) && TryUpload()) return;
@@ -94,7 +91,6 @@ void OffloadLeader::Decide() {
 // The list shows that the bucket answers, before the store depends on it.
 bool OffloadLeader::TryCreateFolder() {
   if (DueRanges().empty() || !steps_.Begin(record_retry_)) return false;
-  claims_.emplace(context_, steps_, check_);
   manifest_.emplace(context_, steps_, check_);
   const OffloadFolder folder = shard_.NewFolder();
   steps_.List(folder.name, "",
@@ -109,13 +105,7 @@ bool OffloadLeader::TryUseObjectKeys() {
   OffloadFolder folder = state().folder();
   if (cipher == nullptr || !cipher->has_older_keys() || std::exchange(folder.has_object_keys, true))
     return false;
-  if (!steps_.Begin(upload_retry_)) return true;
-  const std::string lacking =
-      context_.engine.registry->ServersWithout(context_.engine, &ServerRecord::has_object_keys);
-  lacking.empty()
-      ? steps_.Record({folder})
-      : steps_.Fail("the store's key has changed, and objects with new keys need an upgrade of " +
-                    lacking);
+  if (steps_.Begin(upload_retry_)) steps_.Record({folder});
   return true;
 }
 
@@ -128,7 +118,7 @@ bool OffloadLeader::TryForgetDeleted() {
 void OffloadLeader::Record(OffloadChange change, OffloadSteps::Then then) {
   change.folder.first_sequence = FirstSequence();
   change.deleted = deleter_.TakeDeleted();
-  if (has_manifest()) manifest_->Prepare(change);
+  manifest_->Prepare(change);
   steps_.Record(std::move(change), std::move(then));
 }
 
@@ -222,7 +212,7 @@ bool OffloadLeader::TryDrop() {
           2 * left < object.messages &&
           2 * left <= object.last - std::max(object.first, log().state().first_sequence);
       if (is_sparse) to_rewrite_.push_back(object.first);
-      if (has_manifest() && log().removed() > 0 && left != object.recorded_messages())
+      if (log().removed() > 0 && left != object.recorded_messages())
         with_removals_.push_back(object.first);
       continue;
     }
@@ -346,7 +336,7 @@ std::vector<UploadRange> OffloadLeader::DueRanges() {
     store::StoredMessage last;
     if (!log().ReadHead(sequence, last)) return true;  // the upload tells what is wrong
     const int64_t wait_ms = After(After(last.time_ns, after_ns), -context_.now()) / kMillisecondNs;
-    if (wait_ms > 0) WakeAt(now_ms() + std::min(static_cast<uint64_t>(wait_ms), kClaimCheckMs));
+    if (wait_ms > 0) WakeAt(now_ms() + std::min(static_cast<uint64_t>(wait_ms), kAgeCheckMs));
     return wait_ms <= 0;
   });
 }
@@ -366,9 +356,7 @@ bool OffloadLeader::TryUpload() {
 }
 
 std::string OffloadLeader::Error() const {
-  const std::string of_folder = state().empty()  ? ""
-                                : has_manifest() ? manifest_->Error()
-                                                 : claims_->error();
+  const std::string of_folder = has_folder() ? manifest_->Error() : "";
   for (const std::string* const error :
        {&obstacle_, &record_retry_.error, &of_folder, &upload_retry_.error, &recall_retry_.error}) {
     if (!error->empty()) return *error;
@@ -380,7 +368,7 @@ std::string OffloadLeader::CleanupError() const {
   if (!rewrite_retry_.error.empty())
     return "cannot take removed messages out of an object: " + rewrite_retry_.error;
   if (state().empty()) return {};
-  const std::string error = has_manifest() ? manifest_->CleanupError() : claims_->CleanupError();
+  const std::string error = manifest_->CleanupError();
   return error.empty() ? deleter_.error() : error;
 }
 

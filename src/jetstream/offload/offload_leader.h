@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "jetstream/offload/claim_keeper.h"
 #include "jetstream/offload/manifest_keeper.h"
 #include "jetstream/offload/object_deleter.h"
 
@@ -38,10 +37,10 @@ class OffloadLeader final : public OffloadPart {
   /// The same for deletions.
   std::string CleanupError() const;
   const std::string& awaited_server() const { return awaited_server_; }
-  bool is_attachable() const { return has_manifest() && manifest_->is_attachable(); }
+  bool is_attachable() const { return has_folder() && manifest_->is_attachable(); }
 
  private:
-  bool has_manifest() const { return state().folder().manifest.has_value(); }
+  bool has_folder() const { return !state().empty(); }
   void RemoveReturnedStubs();
   void Decide();
   std::string Obstacle() const;
@@ -68,8 +67,7 @@ class OffloadLeader final : public OffloadPart {
   OffloadSteps steps_;
   ObjectCheck check_{context_};
   ObjectDeleter deleter_{context_};
-  // Each folder gets new ones.
-  std::optional<ClaimKeeper> claims_{std::in_place, context_, steps_, check_};
+  // Each folder gets a new one.
   std::optional<ManifestKeeper> manifest_{std::in_place, context_, steps_, check_};
   OffloadRetry record_retry_;
   OffloadRetry recall_retry_;

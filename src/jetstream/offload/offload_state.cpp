@@ -35,9 +35,8 @@ void OffloadState::Apply(const OffloadChange& change, uint64_t store, bool is_re
     objects_.clear();
     record_.removals.clear();
     record_.store = store;
-    deletes_from_ms = is_recent ? 0 : UINT64_MAX;
   }
-  // Only a leader that owns the folder draws a claim or a token.
+  // Only a leader that owns the folder draws a token, or in release 0.4.0 a claim.
   const uint64_t token = change.folder.next_token();
   if (is_recent &&
       (change.folder.claims != folder().claims || (token != 0 && token != folder().next_token())))
@@ -77,11 +76,6 @@ void OffloadState::UpdateRemovals(const OffloadChange& change,
   std::erase_if(names, [&](const std::string& name) {
     return change.forgets_removals || std::ranges::binary_search(spared, name);
   });
-}
-
-uint64_t OffloadState::saved_up_to() const {
-  const std::optional<ManifestRecord>& manifest = folder().manifest;
-  return manifest ? std::min(saved_up_to_, manifest->published_up_to) : saved_up_to_;
 }
 
 void OffloadState::OnErased(uint64_t sequence) {

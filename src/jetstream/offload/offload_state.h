@@ -1,6 +1,7 @@
 // Which objects a stream has in the bucket. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -68,15 +69,15 @@ struct OffloadFolder {
   using IsObject = void;
   std::string name;  // random; empty: it has none
   std::string key;   // of its objects, in hexadecimal
-  /// Those that this stream may have written; the last one is in force. See ListedClaims.
-  /// With a manifest there is one that is never written, because 0.3.0 requires it.
+  /// The files `claim-ID` that this stream may have written before it had a manifest. A new folder
+  /// gets one that is never written, because the stored form requires it.
   std::vector<uint64_t> claims = {};
   uint64_t recall = 0;  // the id of the one under way
   /// A leader whose store has changed its key sets this for good: whoever had the old key may know
   /// `key`, so each new object gets its own. It needs store format 10.
   bool has_object_keys = false;
   uint64_t first_sequence = 0;  // all messages before it are removed
-  /// Nothing: it has the layout of 0.3.0, or that release has changed it.
+  /// Nothing: it has the layout of 0.3.0, and is only read until the ManifestKeeper converts it.
   std::optional<ManifestRecord> manifest = {};
 
   uint64_t next_token() const { return manifest ? manifest->next : 0; }
@@ -155,6 +156,10 @@ class OffloadState {
   /// In order, and without overlaps.
   const std::vector<OffloadObject>& objects() const { return objects_; }
   uint64_t up_to() const { return objects_.empty() ? 0 : objects_.back().last; }
+  /// See ManifestRecord. Without a manifest, each recorded object counts as published.
+  uint64_t published_up_to() const {
+    return folder().manifest ? folder().manifest->published_up_to : up_to();
+  }
   /// Null: none covers the sequence.
   const OffloadObject* Find(uint64_t sequence) const;
   /// How often Apply() was called.
@@ -170,14 +175,10 @@ class OffloadState {
   std::optional<OffloadRecord> Record() const;
   bool is_saved() const { return is_saved_; }
   /// Blocks may lose their bodies up to here.
-  uint64_t saved_up_to() const;
+  uint64_t saved_up_to() const { return std::min(saved_up_to_, published_up_to()); }
   void OnSaved();
   /// It has not come from a durable checkpoint.
   void MarkUnsaved();
-
-  /// Without a manifest: when another holder of this stream's claim would have spoken up; it is not
-  /// stored.
-  uint64_t deletes_from_ms = UINT64_MAX;
 
  private:
   void UpdateRemovals(const OffloadChange& change, const std::vector<std::string>& dropped);

@@ -151,9 +151,7 @@ class RestoreUpload final : public BucketRestore {
 }  // namespace
 
 std::unique_ptr<BucketRestore> UploadWhileRestoring(Context& context, StreamDraft& draft) {
-  if (OffloadAfterNs(draft.config()) == 0 || context.disk == nullptr ||
-      !context.engine.offload->ServersWithoutManifests().empty())
-    return nullptr;
+  if (OffloadAfterNs(draft.config()) == 0 || context.disk == nullptr) return nullptr;
   return std::make_unique<RestoreUpload>(context, draft);
 }
 

@@ -86,9 +86,8 @@ uint64_t ShardOffload::NewOwner() { return NewId() >> 32U | 1U; }
 
 // Only 32 bits are random, so a large stream would get one twice.
 uint64_t ShardOffload::NewFileId(const OffloadState& state) {
-  const std::optional<ManifestRecord>& manifest = state.folder().manifest;
   for (;;) {
-    const uint64_t id = manifest ? UploadId(manifest->owner, engine_.random.Next()) : NewId();
+    const uint64_t id = UploadId(state.folder().manifest.value().owner, engine_.random.Next());
     if (std::ranges::count(state.objects(), id, &OffloadObject::id) == 0) return id;
   }
 }
@@ -96,12 +95,8 @@ uint64_t ShardOffload::NewFileId(const OffloadState& state) {
 OffloadFolder ShardOffload::NewFolder() {
   constexpr size_t kNameBytes = 16;
   OffloadFolder folder = {RandomHex(kNameBytes), NewObjectKey(), {NewId()}};
-  if (ServersWithoutManifests().empty()) folder.manifest = {.owner = NewOwner(), .next = NewId()};
+  folder.manifest = {.owner = NewOwner(), .next = NewId()};
   return folder;
-}
-
-std::string ShardOffload::ServersWithoutManifests() const {
-  return engine_.registry->ServersWithout(engine_, &ServerRecord::has_manifests);
 }
 
 size_t ShardOffload::ObjectBytes() const {

@@ -45,12 +45,9 @@ class ShardOffload {
   uint64_t NewId();
   /// For a ManifestRecord.
   uint64_t NewOwner();
-  /// For an upload into that folder.
+  /// For an upload into that folder, which has a manifest.
   uint64_t NewFileId(const OffloadState& state);
-  /// With a manifest, unless a server needs an upgrade for that.
   OffloadFolder NewFolder();
-  /// Their names, with commas.
-  std::string ServersWithoutManifests() const;
   /// The size of a full object, and of the messages for which one file has stubs.
   size_t ObjectBytes() const;
   /// How many of those a restore or an attach may hold.

@@ -3,11 +3,13 @@ import json
 import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
 import offloaded as o
 from backups import back_up, restore
+from earlier_folder import EarlierFolder
 from harness import PATIENCE_SECONDS, wait_for
 from replicated import Cluster, flip_byte
 
@@ -91,6 +93,39 @@ def test_a_copy_of_the_files_only_reads_and_leaves_the_folder(start, bucket, tmp
     assert o.files(bucket) == before and not any((tmp_path / "copy").glob("martlet/offload-deleted/*"))
     own.start()
     assert app.messages("S") == sent
+
+
+@pytest.mark.parametrize("ending", ["stopped", "killed"])
+def test_a_copy_reads_a_folder_without_a_manifest_and_converts_it_when_confirmed(server, martlet, tmp_path, ending):
+    old = EarlierFolder(tmp_path / "old", ending)
+    before = o.files(old.bucket)
+    own = server(config=old.config)
+    old.app.members = [own]
+    old.add_messages()
+    old.wait_for_error("the layout of release 0.3.0, and this store is a copy")
+    old.check_messages()
+    assert o.files(old.bucket) == before
+    old.confirm(martlet, own)
+    old.check_upload()
+    assert "has a manifest already" in o.offload(martlet, own, "convert", old.path.name).stdout
+    own.kill()
+    own.start()
+    old.check_messages()
+    old.check_purge()
+
+
+def test_a_copy_recalls_from_a_folder_without_a_manifest_and_leaves_it(server, martlet, tmp_path):
+    old = EarlierFolder(tmp_path / "old")
+    before = o.files(old.bucket)
+    own = server(config=old.config)
+    old.app.members = [own]
+    subprocess.run([*martlet, "-s", f"nats://a:a@127.0.0.1:{own.port}", "stream", "recall", "OLD"], check=True,
+                   timeout=PATIENCE_SECONDS)
+    assert own.end() == 0
+    assert o.files(old.bucket) == before and not any(old.root.glob("martlet/offload-deleted/*"))
+    shutil.rmtree(old.path)
+    own.start()
+    old.check_messages()
 
 
 @pytest.mark.parametrize("harm", [os.remove, lambda path: path.write_text("{")])

@@ -9,8 +9,6 @@ from harness import Client
 
 # A feature that the other build may lack is recognized by a text that came with it.
 FEATURE_TEXTS = {
-    "offloading": b"martlet.offload_recall",
-    "manifests": b"claim-manifest",
     "origins of cookies": b"websocket login cookies ignored",
     "guarded ports": b"allow_unlisted",
 }

@@ -99,15 +99,16 @@ TEST(OffloadRoom, IsShortAtThreeQuartersOfTheTightestBound) {
   EXPECT_EQ((OffloadRoom{100, 41, 60, 41, 999}.Level()), RoomLevel::kExhausted);
 }
 
-TEST(OffloadFolder, TellsOwnNamesFromThoseOfOthers) {
-  OffloadFolder folder = {"a", "", {1}};
-  for (uint64_t claim = 2; claim <= 100; ++claim) AddClaim(claim, {ClaimName(1)}, folder);
-  EXPECT_LT(folder.claims.size(), 20);
-  const ListedClaims listed({ClaimName(1), ClaimName(100), ClaimName(500), "notes", "claim-1/../x"},
-                            folder);
-  EXPECT_TRUE(listed.has_own_claim);
-  EXPECT_EQ(listed.old_claims, std::vector{ClaimName(1)});
-  EXPECT_EQ(listed.foreign_claim, ClaimName(500));
+TEST(OffloadFolder, IsConvertedOnlyWithAnOwnClaimAndNoOther) {
+  const OffloadFolder folder = {"a", "", {0x1a, 0x2b}};
+  EXPECT_EQ(UncontestedClaim({"claim-1a", "claim-2b", "notes", "claim-3/../x"}, folder).value(),
+            0x2b);
+  EXPECT_EQ(UncontestedClaim({"claim-1a"}, folder).value(), 0x1a);
+  for (const char* const other : {"claim-3", "claim-2b0", kPermanentClaim}) {
+    EXPECT_FALSE(UncontestedClaim({"claim-2b", other}, folder).has_value());
+    EXPECT_FALSE(UncontestedClaim({other, "claim-2b"}, folder).has_value());
+  }
+  EXPECT_FALSE(UncontestedClaim({"data-1-2-3"}, folder).has_value());
 }
 
 TEST(OffloadFolder, HasAbandonedOnlyTheUploadsOfItsRecordedOwner) {
@@ -129,9 +130,10 @@ TEST(OffloadFolder, HasAbandonedOnlyTheUploadsOfItsRecordedOwner) {
                                           ManifestPartName(5, 1),
                                           kManifestName,
                                           kPermanentClaim,
-                                          ClaimName(2)};
+                                          "claim-2"};
   EXPECT_EQ(AbandonedUploads(names, state), std::vector{own});
-  EXPECT_EQ(ObsoleteFiles(names, folder, 5), std::vector{ManifestPartName(4, 1)});
+  EXPECT_EQ(ObsoleteFiles(names, folder, 5),
+            (std::vector<std::string>{ManifestPartName(4, 1), "claim-2"}));
 }
 
 TEST(OffloadState, KeepsAnObjectWhoseRowIsReplaced) {
@@ -156,14 +158,9 @@ TEST(OffloadState, StaysThatOfTheOriginalWhileACopyReplaysItsLog) {
   EXPECT_TRUE(copy.has_erased());
   copy.Apply({{"a", "", {1, 2}}}, 20, false);
   EXPECT_EQ(copy.store(), 10);
-  EXPECT_EQ(copy.deletes_from_ms, UINT64_MAX);
   copy.Apply({{"a", "", {3}}}, 20, true);
   EXPECT_EQ(copy.store(), 20);
   EXPECT_TRUE(OffloadState(OffloadRecord{{"a", "", {1}}, "!"}).is_malformed());
-  // Its checkpoint is older than the folder.
-  OffloadState early;
-  early.Apply({{"a", "", {1}}}, 20, false);
-  EXPECT_EQ(early.deletes_from_ms, UINT64_MAX);
 }
 
 }  // namespace
