@@ -100,7 +100,8 @@ TEST_F(PreparedFiles, TheJournalStopsGrowingAndStillReplays) {
       const std::string bytes = std::to_string(i) + ",";
       journal.Add("data", expected.size(), bytes, true);
       ASSERT_TRUE(journal.Commit([&](bool) {
-        disk_.Open("data", store::Disk::Mode::kExisting)->Write(expected.size(), bytes);
+        EXPECT_TRUE(
+            disk_.Open("data", store::Disk::Mode::kExisting)->Write(expected.size(), bytes));
       }));
       expected += bytes;
       if (journal.wants_preparation()) journal.Prepare();

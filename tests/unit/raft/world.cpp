@@ -34,7 +34,7 @@ void Server::NoteDurable(const std::string& path, uint64_t offset) {
     store::Checkpoint(healthy, "raft/state").Load(text);
     secret_ = LogState::Parse(text).value().secret;
   }
-  disk.files.Open(path, store::Disk::Mode::kExisting)->Read(0, SIZE_MAX / 2, text);
+  CHECK(disk.files.Open(path, store::Disk::Mode::kExisting)->Read(0, SIZE_MAX / 2, text));
   const BatchPlace place{*secret_, std::stoull(path.substr(path.find('/') + 1)), offset};
   const LogBatch batch = DecodeBatch(text, place, disk.cipher()).value();
   for (const LogRecord& record : batch.records) {

@@ -105,10 +105,10 @@ class OverlappingJournal final : private Journal::Pace {
     constexpr size_t kSectorBytes = 512;
     const uint32_t one_in = 1U << random.Below(7);  // is lost
     for (size_t at = 0; at < request.bytes.size(); at += kSectorBytes) {
-      if (random.Below(one_in) != 0)
-        request.file.Write(request.offset + at, request.bytes.substr(at, kSectorBytes));
+      if (random.Below(one_in) == 0) continue;
+      EXPECT_TRUE(request.file.Write(request.offset + at, request.bytes.substr(at, kSectorBytes)));
     }
-    request.file.Sync();
+    EXPECT_TRUE(request.file.Sync());
   }
 
   base::Fibers fibers_{[] {}};

@@ -124,7 +124,7 @@ TEST(Savepoint, AnOfferedFileBecomesABlockOnlyIfItHasTheSameMessages) {
     std::string bytes;
     BlockImage image(log->seed(), bytes);
     image.Add({.sequence = 1, .time_ns = 5, .subject = "a", .headers = {}, .body = "same"});
-    disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes);
+    ASSERT_TRUE(disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes));
     log->Append("a", "", body, 5);
     log->OfferFile(1, "payload", image.fingerprint());
     ASSERT_TRUE(log->Commit(true));
@@ -145,7 +145,7 @@ TEST(Savepoint, NoOfferedFileBringsWhatLiesBehindIt) {
     image.Add({.sequence = sequence, .time_ns = 5, .subject = "a", .headers = {}, .body = "x"});
     log->Append("a", "", "x", 5);
   }
-  disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes);
+  ASSERT_TRUE(disk.Open("payload", Disk::Mode::kNew)->Write(0, bytes));
   log->OfferFile(1, "payload", image.fingerprint());
   ASSERT_TRUE(log->CommitUpTo(savepoint));
   EXPECT_EQ(BodiesInFiles(disk), (BodiesBySequence{{1, "x"}}));
