@@ -64,7 +64,8 @@ bool IsOwnName(std::string_view name) {
 
 std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::string>& names,
                                                       const OffloadFolder& folder) {
-  std::optional<uint64_t> own;
+  // An older snapshot may have an earlier one too.
+  std::optional<std::vector<uint64_t>::const_iterator> latest;
   for (const std::string& name : names) {
     if (!IsOwnName(name) || !name.starts_with(kClaimPrefix)) continue;
     const auto known = std::ranges::find(folder.claims, name, [](uint64_t claim) {
@@ -72,9 +73,9 @@ std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::str
     });
     if (known == folder.claims.end())
       return std::unexpected("another copy of this store has left the file " + name + " there");
-    own = *known;
+    latest = std::max(latest.value_or(known), known);
   }
-  if (own) return *own;
+  if (latest) return **latest;
   return std::unexpected(
       "its claim is missing; check the mount, and that all servers have the same url as before");
 }

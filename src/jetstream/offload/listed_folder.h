@@ -19,8 +19,8 @@ inline constexpr const char* kObjectPrefix = "data-";
 inline constexpr const char* kClaimPrefix = "claim-";
 inline constexpr const char* kRecalledPrefix = "recalled-";
 inline constexpr const char* kManifestName = "manifest";
-/// Conditional writes are tried on it. A copy of the store from before the folder's conversion,
-/// if release 0.4.0 runs it, takes it for a foreign claim, and so deletes nothing.
+/// Conditional writes are tried on it. A store that knows no manifest takes it for a foreign claim,
+/// and so neither converts the folder nor, under release 0.4.0, deletes anything.
 inline constexpr const char* kPermanentClaim = "claim-manifest";
 
 std::string ObjectName(const OffloadObject& object);
@@ -42,7 +42,8 @@ inline uint64_t UploadId(uint64_t owner, uint64_t random) {
 }
 
 /// In the layout of 0.3.0, each copy of a store that has run has left a *claim* in the folder.
-/// Returns one of this stream's if `names` has no other claim, and otherwise what is in the way.
+/// Returns this stream's latest one if `names` has no other claim, and otherwise what is in the
+/// way.
 std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::string>& names,
                                                       const OffloadFolder& folder);
 

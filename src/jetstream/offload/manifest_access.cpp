@@ -13,6 +13,8 @@
 namespace martlet::jetstream {
 namespace {
 
+constexpr const char* kPermanentClaimText =
+    "This protects the objects beside it. Keep this file.\n";
 // A head with so many rows becomes a part.
 constexpr size_t kHeadRows = 64;
 constexpr int kSwapsMax = 8;
@@ -128,7 +130,7 @@ absl::Status Publish(bucket::Bucket& bucket, const Publication& publication, Sto
 
 absl::StatusOr<bool> HonorsConditions(bucket::Bucket& bucket, const std::string& folder) {
   const std::string name = folder + "/" + kPermanentClaim;
-  const std::string text = "This folder has a manifest. Keep this file.\n";
+  const std::string text = kPermanentClaimText;
   absl::Status status = bucket.Swap(name, "", text);
   if (status.ok()) status = bucket.Swap(name, "", text);
   if (absl::IsAborted(status)) status = bucket.Swap(name, "\"0\"", text);
@@ -136,6 +138,11 @@ absl::StatusOr<bool> HonorsConditions(bucket::Bucket& bucket, const std::string&
   if (absl::IsUnimplemented(status)) status = bucket.Swap(name, std::nullopt, text);
   if (!status.ok()) return status;
   return false;
+}
+
+absl::Status PutPermanentClaim(bucket::Bucket& bucket, const std::string& folder) {
+  const std::string text = kPermanentClaimText;
+  return bucket.Put(folder + "/" + kPermanentClaim, {&text, 1});
 }
 
 absl::Status GrantFolder(bucket::Bucket& bucket, const std::string& folder, uint64_t token) {

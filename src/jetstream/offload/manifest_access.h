@@ -51,6 +51,7 @@ absl::Status Publish(bucket::Bucket& bucket, const Publication& publication, Sto
 
 /// Also writes the permanent claim. False: the service ignores or refuses conditions.
 absl::StatusOr<bool> HonorsConditions(bucket::Bucket& bucket, const std::string& folder);
+absl::Status PutPermanentClaim(bucket::Bucket& bucket, const std::string& folder);
 
 /// For an operator: makes the store with that token the owner, and every other one a reader.
 absl::Status GrantFolder(bucket::Bucket& bucket, const std::string& folder, uint64_t token);

@@ -128,7 +128,7 @@ bool ManifestKeeper::TryCheck() {
       [this, outcome] {
         wrapping_key_ = outcome->secrets.wrapping_key;
         config_ = std::move(outcome->config);
-        if (!state().folder().manifest && !is_copy() && !outcome->found.exists()) return Convert();
+        if (!state().folder().manifest && !outcome->found.exists()) return Convert();
         Judge(std::move(outcome->found));
       });
   steps_.ExpectSoon();
@@ -141,14 +141,21 @@ void ManifestKeeper::Convert() {
   const std::string folder = state().folder().name;
   steps_.List(folder, kClaimPrefix, [this, folder](const OffloadSteps::Names& names) {
     const auto claim = UncontestedClaim(names, state().folder());
-    if (!claim) {
-      claim_obstacle_ = claim.error();
-      return Judge({});
+    if (claim && !is_copy()) {
+      // The check is still due, and reads the outcome.
+      return steps_.Call(
+          [folder, token = *claim](bucket::Bucket& bucket) {
+            return GrantFirstHead(bucket, folder, token);
+          },
+          [] {});
     }
-    // The check is still due, and reads the outcome.
-    steps_.Call([folder, token = *claim](
-                    bucket::Bucket& bucket) { return GrantFirstHead(bucket, folder, token); },
-                [] {});
+    claim_obstacle_ = claim.error_or("");
+    Judge({});
+    // Another store must neither convert the folder unasked nor delete what this one reads. Without
+    // any claim this may be the empty directory under a mount.
+    if (!names.empty() && !std::ranges::contains(names, kPermanentClaim))
+      steps_.Call([folder](bucket::Bucket& bucket) { return PutPermanentClaim(bucket, folder); },
+                  [] {});
   });
 }
 
@@ -275,9 +282,11 @@ bool ManifestKeeper::TryTakeOver() {
     return false;
   // With another owner, the objects that only the former one lists never count as abandoned.
   const bool has_all = has_followed && follower_.has_all();
-  // Only the store with the folder's claim knows that no other one has owned it since its removals.
   const bool converts = is_granted_to_claim();
-  OffloadChange change = {.folder = state().folder(), .forgets_removals = !converts};
+  // No sweep finds objects of the old layout, and no former owner's rows can have brought them
+  // back.
+  const bool is_first_owner = converts || (!state().folder().manifest && head.content.empty());
+  OffloadChange change = {.folder = state().folder(), .forgets_removals = !is_first_owner};
   change.folder.manifest = {has_all ? head.owner : shard_.NewOwner(), head.token, head.number,
                             shard_.NewId(), state().published_up_to()};
   steps_.Record(std::move(change), [this, converts] {

@@ -30,6 +30,10 @@ class EarlierFolder:
     def claims(self):
         return sorted(path.name for path in self.path.glob("claim-*"))
 
+    def files(self):
+        """Without the one by which a reader protects the others."""
+        return {name: data for name, data in o.files(self.bucket).items() if not name.endswith("claim-manifest")}
+
     def wait_for_error(self, text):
         wait_for(lambda: text in self.status().get("error", ""), lambda: f"{text!r} in {self.status()}")
 

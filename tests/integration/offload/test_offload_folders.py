@@ -98,13 +98,13 @@ def test_a_copy_of_the_files_only_reads_and_leaves_the_folder(start, bucket, tmp
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
 def test_a_copy_reads_a_folder_without_a_manifest_and_converts_it_when_confirmed(server, martlet, tmp_path, ending):
     old = EarlierFolder(tmp_path / "old", ending)
-    before = o.files(old.bucket)
+    before = old.files()
     own = server(config=old.config)
     old.app.members = [own]
     old.add_messages()
     old.wait_for_error("the layout of release 0.3.0, and this store is a copy")
     old.check_messages()
-    assert o.files(old.bucket) == before
+    assert old.files() == before
     old.confirm(martlet, own)
     old.check_upload()
     assert "has a manifest already" in o.offload(martlet, own, "convert", old.path.name).stdout
@@ -116,13 +116,13 @@ def test_a_copy_reads_a_folder_without_a_manifest_and_converts_it_when_confirmed
 
 def test_a_copy_recalls_from_a_folder_without_a_manifest_and_leaves_it(server, martlet, tmp_path):
     old = EarlierFolder(tmp_path / "old")
-    before = o.files(old.bucket)
+    before = old.files()
     own = server(config=old.config)
     old.app.members = [own]
     subprocess.run([*martlet, "-s", f"nats://a:a@127.0.0.1:{own.port}", "stream", "recall", "OLD"], check=True,
                    timeout=PATIENCE_SECONDS)
     assert own.end() == 0
-    assert o.files(old.bucket) == before and not any(old.root.glob("martlet/offload-deleted/*"))
+    assert old.files() == before and not any(old.root.glob("martlet/offload-deleted/*"))
     shutil.rmtree(old.path)
     own.start()
     old.check_messages()

@@ -1,5 +1,6 @@
 """The earlier release shares the folders in a bucket with this one, also those that this one has converted."""
 import pathlib
+import shutil
 
 import pytest
 
@@ -7,7 +8,7 @@ import offloaded as o
 from earlier_folder import EarlierFolder
 from harness import wait_for
 from replicated import Cluster
-from save_store import ACCOUNTS
+from save_store import ACCOUNTS, config_for
 
 
 def run_release(one, program):
@@ -60,25 +61,52 @@ def test_a_folder_is_converted_unasked_and_the_earlier_release_goes_on_with_it(c
 
 def test_a_folder_with_the_claim_of_another_copy_waits_for_a_confirmation(claimed, builds, martlet):
     old, one, original = claimed
-    before = o.files(old.bucket)
+    before = old.files()
     run_release(one, builds.current)
     old.add_messages()
     old.wait_for_error(f"another copy of this store has left the file {original.name}")
     old.check_messages()
     assert "needs exactly one" in o.offload(martlet, one, "convert", old.path.name).stderr
-    assert o.files(old.bucket) == before
+    assert old.files() == before
     old.confirm(martlet, one)
     old.check_upload()
     old.check_purge()
 
 
+def test_a_copy_that_waits_keeps_its_original_from_converting(claimed, builds, server, tmp_path):
+    old, one, original = claimed
+    original.unlink()
+    assert one.end() == 0
+    shutil.copytree(old.root / "martlet", tmp_path / "copy/martlet")
+    server(config=config_for("a", tmp_path / "copy", o.block_for(old.bucket)), command=[builds.current])
+    wait_for(lambda: "claim-manifest" in old.claims(), old.claims)
+    one.install(builds.current)
+    one.start()
+    old.wait_for_error("another copy of this store has left the file claim-manifest")
+    assert not (old.path / "manifest").exists()
+
+
+def test_a_confirmation_deletes_the_objects_that_were_waiting(claimed, builds, martlet):
+    old, one, _ = claimed
+    objects = old.status()["objects"]
+    old.app.change("STREAM.PURGE.OLD", seq=27)
+    old.digests = {at: digest for at, digest in old.digests.items() if at >= 27}
+    wait_for(lambda: old.status()["objects"] < objects, old.status)
+    run_release(one, builds.current)
+    old.wait_for_error("another copy of this store")
+    assert any(old.path.glob("data-1-*"))
+    old.confirm(martlet, one)
+    wait_for(lambda: not any(old.path.glob("data-1-*")), old.status)
+    old.check_messages()
+
+
 def test_a_folder_that_is_not_converted_outlasts_its_stream(claimed, builds):
     old, one, _ = claimed
-    before = o.files(old.bucket)
+    before = old.files()
     run_release(one, builds.current)
     old.app.change("STREAM.DELETE.OLD")
     wait_for(lambda: f"leaves the folder {old.path.name}" in one.log(), "a warning")
-    assert o.files(old.bucket) == before
+    assert old.files() == before
 
 
 def test_a_folder_is_converted_in_a_cluster_of_both_releases(claimed, builds):

@@ -104,6 +104,7 @@ TEST(OffloadFolder, IsConvertedOnlyWithAnOwnClaimAndNoOther) {
   EXPECT_EQ(UncontestedClaim({"claim-1a", "claim-2b", "notes", "claim-3/../x"}, folder).value(),
             0x2b);
   EXPECT_EQ(UncontestedClaim({"claim-1a"}, folder).value(), 0x1a);
+  EXPECT_EQ(UncontestedClaim({"claim-1a", "claim-2b"}, {"a", "", {0x2b, 0x1a}}).value(), 0x1a);
   for (const char* const other : {"claim-3", "claim-2b0", kPermanentClaim}) {
     EXPECT_FALSE(UncontestedClaim({"claim-2b", other}, folder).has_value());
     EXPECT_FALSE(UncontestedClaim({other, "claim-2b"}, folder).has_value());
