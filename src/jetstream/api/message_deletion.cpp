@@ -47,6 +47,9 @@ struct ErasureAnswer {
     } else if (stream->storage().has_unerased()) {
       holder = "the disk";
     }
+    // The source of a move has its copy until the move has ended.
+    if (const StreamConfig& config = stream->config(); config.Is(MoveStage::kArrived))
+      holder = "cluster " + config.move.value().cluster;
     if (holder.empty() && context.offload != nullptr && context.offload->AwaitsErasure(sequence)) {
       holder = "the bucket";
       // Offloading stands still during an upgrade, whose pause this would only make longer.

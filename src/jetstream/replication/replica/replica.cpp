@@ -419,8 +419,9 @@ bool Replica::Remove(bool stream_is_deleted) {
   }
   if (store_->files() != nullptr && !store_->files()->Remove()) return false;
   is_removed_ = true;
-  // No later erasure asks this server, so its log must not keep the messages.
-  if (!stream_is_deleted) group_->DrainLog();
+  // No later erasure asks this server, so its log must not keep the messages. A deleted stream may
+  // have moved to another cluster, which a replica that is behind cannot tell.
+  if (!stream_is_deleted || strand_.engine.settings.shares_streams()) group_->DrainLog();
   if (!leads()) return true;
   // The other members go too, so what is in flight may never be committed.
   stream_is_deleted ? leadership.TellDeletion() : cluster_.performer().Discard(strand_);
