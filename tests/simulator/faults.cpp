@@ -1,6 +1,7 @@
 #include "faults.h"
 
 #include <array>
+#include <deque>
 #include <set>
 #include <span>
 
@@ -45,6 +46,8 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   if (world.has_failures() && world.runs_unsynced)
     kinds.insert(kinds.end(), {&Fault::PowerCut, &Fault::Kill, &Fault::LeaveLaggard});
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
+  if (world.shape == Shape::kSmall && world.faults == Faults::kPlanned)
+    kinds.push_back(&Fault::StepDown);
   return kinds;
 }
 
@@ -139,6 +142,25 @@ void InjectFaults(World& world, Chance& chance) {
     Sleep(world.busy_until - Now());
   }
   tasks.JoinAll();
+}
+
+void CutPowerTogether(World& world, const std::vector<Node*>& nodes,
+                      absl::FunctionRef<void()> meanwhile) {
+  world.first_failure = std::min(world.first_failure, Now());
+  world.calm_from = kNever;
+  std::deque<Outage> outages;
+  for (Node* const node : nodes) {
+    Trace("FAULT", node->host.name + " power cut");
+    outages.emplace_back(node->host);
+    node->CutPower();
+  }
+  Sleep(100 * kMillisecond);
+  meanwhile();
+  for (Node* const node : nodes) node->Start();
+  outages.clear();
+  world.calm_from = Now() + kRecoveryTime;
+  Sleep(kRecoveryTime);
+  AwaitHealth(world);
 }
 
 void AwaitHealth(World& world) {

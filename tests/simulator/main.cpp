@@ -96,7 +96,7 @@ const char* ReadArguments(char** words, Arguments& arguments) {
   }
   const RunOptions& run = arguments.run;
   if (IsAccidents(run.workload) && (run.faults || run.is_small || run.is_supercluster))
-    return "--workload stores, folders or moves, which pick their own servers and faults";
+    return "--workload with scripted accidents, which pick their own servers and faults";
   if (run.is_small && run.is_supercluster) return "--small with --supercluster";
   const bool has_other_end = arguments.seconds != UINT64_MAX || arguments.failures_max == 1;
   if (arguments.seeds == 0) arguments.seeds = has_other_end ? UINT64_MAX : 1;
@@ -157,7 +157,8 @@ int Main(int /*argc*/, char** argv) {
     return 0;
   }
   if (const char* const wrong = ReadArguments(argv + 1, arguments)) {
-    std::fprintf(stderr, "wrong use of %s\n%sworkloads: stores folders moves", wrong, kUsage);
+    std::fprintf(stderr, "wrong use of %s\n%sworkloads:", wrong, kUsage);
+    for (const Workload& one : kAccidents) std::fprintf(stderr, " %s", one.name);
     for (const Workload& one : kWorkloads) std::fprintf(stderr, " %s", one.name);
     std::fputs("\n", stderr);
     return 2;

@@ -24,11 +24,17 @@ bool Fits(const Workload& workload, const World& world) {
          (world.victim != nullptr && world.failure != Failure::kSlowLinks);
 }
 
+const char* PickSmallWorkload(const World& world, Chance& chance) {
+  // Most promises of these hold only while nothing fails.
+  if (!world.has_failures() && !chance.OneIn(3))
+    return chance.Pick({"batches", "batches", "fast", "pubsub", "pubsub", "service"});
+  return chance.OneIn(4) ? chance.Pick({"mqtt", "mqtt", "offload", "kv", "batches", "lifecycle"})
+                         : chance.Pick({"model", "model", "model", "stream", "stream", "eager"});
+}
+
 void StartWorkloads(World& world, Chance& chance, std::string_view only, Tasks& tasks) {
   if (world.shape == Shape::kSmall) {
-    const char* const picked =
-        chance.OneIn(4) ? chance.Pick({"mqtt", "mqtt", "offload", "kv", "batches", "lifecycle"})
-                        : chance.Pick({"model", "model", "model", "stream", "stream", "eager"});
+    const char* const picked = PickSmallWorkload(world, chance);
     if (only.empty()) only = picked;
   }
   const Workload* const certain = &kWorkloads[chance.Bits() % kWorkloads.size()];
@@ -182,10 +188,21 @@ RunKind PickKind(Chance& chance, const RunOptions& options) {
     return {Shape::kSmall, Faults::kAll, "folders"};
   if (options.workload == "moves" || (is_free && options.seed % 41 == 0))
     return {Shape::kSupercluster, Faults::kNone, "moves"};
+  if (options.workload == "blackouts" || (is_free && options.seed % 19 == 0))
+    return {Shape::kSmall, Faults::kAll, "blackouts"};
   if (is_free && options.seed % 21 == 7) return {Shape::kSupercluster, Faults::kAll, "names"};
   // A small run with one workload takes a fifth of the time, and meets as many faults of a store.
-  if (is_free && options.seed % 3 != 0) return {Shape::kSmall, Faults::kAll, {}};
+  if (is_free && options.seed % 3 != 0)
+    return {Shape::kSmall,
+            options.seed % 12 == 1 || options.seed % 12 == 2 ? Faults::kPlanned : Faults::kAll,
+            {}};
   return {options.seed % 7 == 0 ? Shape::kSupercluster : Shape::kAny, faults, options.workload};
+}
+
+int PickStoresMin(const RunKind& kind, Chance chance) {
+  if (kind.workload == "blackouts") return chance.Pick({3, 3, 5});
+  const bool changes_leaders = kind.shape == Shape::kSmall && kind.faults == Faults::kPlanned;
+  return kind.faults == Faults::kOne || changes_leaders ? 3 : 1;
 }
 
 // No guarantee then differs from those of synced servers, as long as no majority loses power.
@@ -201,12 +218,14 @@ void AddSyncInterval(World& world) {
 }
 
 void RunWorld(Chance& chance, const RunOptions& options) {
-  const auto [shape, faults, workload] = PickKind(chance, options);
+  const RunKind picked = PickKind(chance, options);
+  const auto [shape, faults, workload] = picked;
   const char* const kind = IsAccidents(workload)    ? "scripted accidents"
                            : shape == Shape::kSmall ? "a small run"
                                                     : "a large run";
   Trace("plan", absl::StrCat(kind, "; faults: ", kFaultNames.at(static_cast<size_t>(faults))));
-  World world(chance.Fork(), faults, options.uses_jwts || options.seed % 5 == 0, shape);
+  World world(chance.Fork(), faults, options.uses_jwts || options.seed % 5 == 0, shape,
+              PickStoresMin(picked, Chance(chance).Fork()));
   if (const Workload* const named = FindWorkload(workload);
       named != nullptr && !Fits(*named, world))
     return NoteSkipped();
@@ -223,10 +242,8 @@ void RunWorld(Chance& chance, const RunOptions& options) {
   std::vector<HeapUse> at_start(world.deployment.all.size());
   std::ranges::transform(world.deployment.all, at_start.begin(),
                          [](const Node* node) { return *node->process().heap_use; });
-  workload == "stores"    ? RunStores(world, chance)
-  : workload == "folders" ? RunFolders(world, chance)
-  : workload == "moves"   ? RunMoves(world, chance)
-                          : RunWorkloads(world, chance, workload);
+  const auto* const script = std::ranges::find(kAccidents, workload, &Workload::name);
+  script != kAccidents.end() ? script->run(world, chance) : RunWorkloads(world, chance, workload);
   CheckSilence(world);
   CheckInterestEnds(world, chance);
   if (options.seed % 4 == 0) CheckMemoryReturns(world, chance, at_start);

@@ -39,8 +39,8 @@ struct World {
     }
   };
 
-  World(Chance chance, Faults its_faults, bool uses_jwts, Shape its_shape)
-      : deployment(chance.Fork(), uses_jwts, its_shape, its_faults == Faults::kOne ? 3 : 1),
+  World(Chance chance, Faults its_faults, bool uses_jwts, Shape its_shape, int stores_min)
+      : deployment(chance.Fork(), uses_jwts, its_shape, stores_min),
         shape(its_shape),
         faults(its_faults) {
     if (faults == Faults::kPlanned && deployment.all == deployment.home &&
@@ -58,6 +58,11 @@ struct World {
   bool MayHaveGaps() const {
     return deployment.home.size() == 1 &&
            (HasOccurred(Cause::kPowerCut) || HasOccurred(Cause::kTornCommit));
+  }
+  /// docs/guarantees.md: "A delivery that needs an ack is replicated before it is sent". A single
+  /// server does not sync it, and a leaf node that reconnects can get it again.
+  bool MayRepeatCounts() const {
+    return has_failures() && (deployment.home.size() == 1 || !deployment.leaves.empty());
   }
   /// Whether it is a member that only ever loses one other. Other regions may answer through that.
   bool IsSpared(const Node& node) const {

@@ -113,6 +113,7 @@ void MoveSource::AddRemovedIds(uint64_t after, uint64_t bytes_max, MovePage& pag
     ids.ForEachAfter(after, [&](const RecentIds::Id& id) {
       if (id.sequence > page.up_to) return false;
       if (log_.Has(id.sequence)) return true;
+      if (bytes == 0) base::RareState("ids of removed messages go to another cluster");
       page.messages.push_back(
           {.sequence = id.sequence, .time_ns = id.time_ns, .subject = "_", .is_removed = true});
       AddHeader(page.messages.back().headers, "Nats-Msg-Id", id.text);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulator_hooks.h"
 #include "handover/fields.h"
 #include "jetstream/consumer/consumer.h"
 #include "jetstream/headers.h"
@@ -199,6 +200,7 @@ void AtomicBatches::Export(handover::Writer& out, size_t& bytes_left) const {
   const handover::Writer::Group all(out);
   open_.ForEach([&](const std::string& id, const Batch& batch) {
     if (batch.bytes > bytes_left) return;
+    base::RareState("an open batch is handed over");
     bytes_left -= batch.bytes;
     const handover::Writer::Group one(out);
     out.Text(id);

@@ -197,6 +197,9 @@ void NatsClient::OnAnswer(const Message& message) {
   Pending& request = requests_.at(ToNumber(message.subject.substr(inbox_.size() + 1)));
   const std::string text = request.subject + ": " + message.Describe();
   Trace(Label(), text);
+  // Client libraries read only the status of such an answer, so J4 promises one.
+  if (request.subject.starts_with("$JS.ACK.") && message.Error() != message.Status())
+    Fail("a refused ack looks confirmed", Label() + " " + text);
   if (!request.answer) {
     request.answer = message;
     // Now, because the workload may look at it only after a long reconnect.

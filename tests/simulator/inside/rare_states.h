@@ -36,6 +36,8 @@ inline constexpr auto kRareStates = std::to_array<std::string_view>({
     "a store follows the manifest",
     "stubs are rebuilt",
     "blocks of stubs are joined",
+    "an open batch is handed over",
+    "ids of removed messages go to another cluster",
     "the target of a move listens",
     "a move is decided",
     "the source of a move parks",

@@ -25,13 +25,13 @@ const char* ConsumerModel::CheckDelivery(uint64_t sequence, const std::string& s
   Fate& fate = fates_[sequence];
   if (!Selects(sequence, subject)) return "a delivery outside the consumer's selection";
   if (stream_.MustLack(sequence, delivery.asked_at)) return "a removed message is delivered";
-  if (fate.confirmed_at < delivery.asked_at) return "a delivery after its confirmed ack";
+  if (fate.confirmed_at < delivery.asked_at) return "a delivery after its ack is durable";
   if (const auto next = pauses_.lower_bound(delivery.asked_at);
       next != pauses_.begin() && delivery.received_at < std::prev(next)->second)
     return "a paused consumer delivers";
   if (settings_.max_deliver > 0 && count > settings_.max_deliver)
     return "a delivery beyond max_deliver";
-  if (!fate.deliveries.try_emplace(count, delivery).second && !settings_.meets_failures)
+  if (!fate.deliveries.try_emplace(count, delivery).second && !settings_.may_repeat_counts)
     return "two deliveries have one count";
   return nullptr;
 }
@@ -40,14 +40,22 @@ void ConsumerModel::OnNak(uint64_t sequence, Time again_from) {
   fates_[sequence].again_from = std::min(fates_[sequence].again_from, again_from);
 }
 
-void ConsumerModel::OnAckOrTerm(uint64_t sequence, bool is_ack, Time now) {
-  Fate& fate = fates_[sequence];
-  fate.ended_from = std::min(fate.ended_from, now);
-  (is_ack ? fate.has_ack : fate.has_term) = true;
+uint64_t ConsumerModel::FirstCovered(uint64_t sequence, Time Fate::*field, Time time) {
+  while (settings_.acks_all && sequence > 1 && fates_[sequence - 1].*field > time) --sequence;
+  return sequence;
 }
 
-void ConsumerModel::OnConfirmed(uint64_t sequence, Time now) {
-  fates_[sequence].confirmed_at = std::min(fates_[sequence].confirmed_at, now);
+void ConsumerModel::OnAckOrTerm(uint64_t sequence, bool is_ack, Time now) {
+  for (uint64_t at = FirstCovered(sequence, &Fate::ended_from, now); at <= sequence; ++at) {
+    Fate& fate = fates_[at];
+    fate.ended_from = std::min(fate.ended_from, now);
+    (is_ack ? fate.has_ack : fate.has_term) = true;
+  }
+}
+
+void ConsumerModel::OnConfirmed(uint64_t sequence, Time since) {
+  for (uint64_t at = FirstCovered(sequence, &Fate::confirmed_at, since); at <= sequence; ++at)
+    fates_[at].confirmed_at = std::min(fates_[at].confirmed_at, since);
 }
 
 const char* ConsumerModel::CheckDeadLetter(uint64_t sequence) {

@@ -1,4 +1,4 @@
-// What a pull consumer with explicit acks may deliver, given what its workers have answered. Pure.
+// What a pull consumer with acks may deliver, given what its workers have answered. Pure.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,11 @@ class ConsumerModel {
     bool has_backoff = false;  // from the second delivery on, it waits twice as long
     bool orders_by_subject = false;
     bool has_dead_letters = false;
-    /// A failure can lose a delivery that was counted, or the count of one that was made.
+    bool acks_all = false;  // an ack also counts for all earlier messages
+    /// A failure can lose a delivery that was counted.
     bool meets_failures = false;
+    /// It can also lose the count of one that was made.
+    bool may_repeat_counts = false;
   };
   /// The server has sent it between these two times.
   struct Delivery {
@@ -41,7 +44,8 @@ class ConsumerModel {
   /// When a worker sends these.
   void OnNak(uint64_t sequence, Time again_from);
   void OnAckOrTerm(uint64_t sequence, bool is_ack, Time now);
-  void OnConfirmed(uint64_t sequence, Time now);
+  /// The ack or TERM is durable since then.
+  void OnConfirmed(uint64_t sequence, Time since);
   /// When the server has confirmed it.
   void OnPause(Time now, Time until) { pauses_[now] = until; }
 
@@ -62,6 +66,8 @@ class ConsumerModel {
   };
 
   bool Selects(uint64_t sequence, const std::string& subject) const;
+  /// The first one that an ack of this sequence covers, unless an earlier ack has, by that `time`.
+  uint64_t FirstCovered(uint64_t sequence, Time Fate::*field, Time time);
   bool MayBeExhausted(const Fate& fate) const;
   const char* CheckRedeliveries(const Fate& fate) const;
   bool IsOvertaken(uint64_t sequence);

@@ -6,6 +6,7 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/substitute.h>
 
+#include "faults.h"
 #include "model/consumer_model.h"
 #include "model/modelled_stream.h"
 #include "os/trace.h"
@@ -33,6 +34,7 @@ class ModelWorkload {
     }
     written_at_ = Now();
     workers.JoinAll();
+    CheckAcksLast();
     stream_.CheckAll("replay");
     stream_.CheckErased();
     CheckConsumers();
@@ -40,8 +42,17 @@ class ModelWorkload {
   }
 
  private:
+  // J4: "Unconfirmed acks are stored ten times a second".
+  static constexpr Time kPlainAckTime = kSecond;
+  struct PlainAck {
+    ConsumerModel* consumer;
+    uint64_t sequence;
+    Time sent_at;
+  };
+
   ConsumerModel& AddConsumer() {
     const uint64_t last = stream_.model().last();
+    const bool acks_all = chance_.OneIn(6);
     ConsumerModel::Settings settings = {
         .name = absl::StrCat("c", consumers_.size()),
         .filters = is_long_ ? std::vector<std::string>{"m.a.101", "m.b.102"}
@@ -49,10 +60,12 @@ class ModelWorkload {
                                   {{"m.>"}, {"m.a.*"}, {"m.a.*", "m.c.*"}, {"m.a.101", "m.b.*"}}),
         .start = chance_.Pick({1UL, 1 + last / 2, last + 1}),
         .ack_wait = chance_.Spread(300 * kMillisecond, 4 * kSecond),
-        .max_deliver = chance_.Pick({-1, -1, 1, 3}),
-        .orders_by_subject = chance_.OneIn(3),
-        .has_dead_letters = has_dead_letters_ && !chance_.OneIn(3),
-        .meets_failures = world_.has_failures()};
+        .max_deliver = acks_all ? -1 : chance_.Pick({-1, -1, 1, 3}),
+        .orders_by_subject = !acks_all && chance_.OneIn(3),
+        .has_dead_letters = !acks_all && has_dead_letters_ && !chance_.OneIn(3),
+        .acks_all = acks_all,
+        .meets_failures = world_.has_failures(),
+        .may_repeat_counts = world_.MayRepeatCounts()};
     settings.has_backoff = settings.max_deliver != 1 && chance_.OneIn(3);
     const std::string start =
         settings.start == 1 ? R"("all")"
@@ -60,11 +73,12 @@ class ModelWorkload {
             ? R"("new")"
             : absl::StrCat(R"("by_start_sequence","opt_start_seq":)", settings.start);
     std::string fields = absl::Substitute(
-        R"("ack_policy":"explicit","filter_subjects":["$0"],"deliver_policy":$1,"ack_wait":$2,)"
+        R"("ack_policy":"$6","filter_subjects":["$0"],"deliver_policy":$1,"ack_wait":$2,)"
         R"("max_deliver":$3,"metadata":{$4$5"owner":"model"})",
         absl::StrJoin(settings.filters, "\",\""), start, settings.ack_wait, settings.max_deliver,
         settings.orders_by_subject ? R"("martlet.order_by":"subject",)" : "",
-        settings.has_dead_letters ? R"("martlet.dead_letter":"max_deliver,term",)" : "");
+        settings.has_dead_letters ? R"("martlet.dead_letter":"max_deliver,term",)" : "",
+        acks_all ? "all" : "explicit");
     if (settings.has_backoff)
       absl::StrAppend(&fields, R"(,"backoff":[)", settings.ack_wait, ",", 2 * settings.ack_wait,
                       "]");
@@ -97,6 +111,8 @@ class ModelWorkload {
   void Work(Chance& chance, ConsumerModel& consumer, int64_t number) {
     const std::string& name = consumer.settings().name;
     NatsClient client(world_, chance, absl::StrCat(name, "-worker", number));
+    // A confirmed ack makes all earlier ones durable.
+    const bool confirms = !chance.OneIn(3);
     client.Idle(kInterestTime);  // only the server of its creator knows a consumer at once
     for (;
          written_at_ == kNever || !IsDrained(client, "MODEL." + name, written_at_ + 120 * kSecond);
@@ -109,6 +125,7 @@ class ModelWorkload {
       if (chance.OneIn(4)) absl::StrAppend(&fields, R"(,"idle_heartbeat":)", expires / 3);
       const std::vector<Message> batch =
           client.Fetch("MODEL." + name, chance.Spread(1, 30), expires, fields);
+      SettlePlainAcks();
       std::vector<std::pair<uint64_t, uint64_t>> ends;  // sequences and requests
       for (const Message& message : batch) {
         const uint64_t sequence = message.StreamSequence();
@@ -116,7 +133,7 @@ class ModelWorkload {
         FailIfBroken(
             consumer.CheckDelivery(sequence, message.subject, message.Deliveries(), {began, Now()}),
             consumer, sequence);
-        if (const auto request = Answer(client, chance, consumer, message))
+        if (const auto request = Answer(client, chance, consumer, message, confirms))
           ends.emplace_back(sequence, *request);
       }
       for (const auto& [sequence, request] : ends) {
@@ -128,21 +145,48 @@ class ModelWorkload {
 
   // Returns the request of an ack or TERM that waits for its confirmation.
   std::optional<uint64_t> Answer(NatsClient& client, Chance& chance, ConsumerModel& consumer,
-                                 const Message& message) const {
+                                 const Message& message, bool confirms) {
     constexpr Time kDelay = 200 * kMillisecond;
     const std::string delayed = absl::StrCat(R"(-NAK {"delay":)", kDelay, "}");
-    const std::string text = written_at_ != kNever || !chance.OneIn(3)
-                                 ? "+ACK"
+    const std::string text = written_at_ != kNever || !chance.OneIn(3) ? "+ACK"
+                             : consumer.settings().acks_all
+                                 ? ""
                                  : chance.Pick<std::string>({"+TERM", "-NAK", delayed, "+WPI", ""});
     Trace(client.Label(), absl::StrCat("answers ", message.StreamSequence(), " with '", text, "'"));
     if (text.starts_with("-NAK"))
       consumer.OnNak(message.StreamSequence(), Now() + (text == delayed ? kDelay : 0));
     if (text == "+ACK" || text == "+TERM") {
       consumer.OnAckOrTerm(message.StreamSequence(), text == "+ACK", Now());
-      if (!chance.OneIn(4)) return client.StartRequest(message.reply, text);
+      if (confirms && !chance.OneIn(4)) return client.StartRequest(message.reply, text);
+      plain_acks_.push_back({&consumer, message.StreamSequence(), Now()});
     }
     if (!text.empty()) client.Publish(message.reply, text);
     return std::nullopt;
+  }
+
+  void SettlePlainAcks() {
+    for (; !plain_acks_.empty() && plain_acks_.front().sent_at + kPlainAckTime < Now();
+         plain_acks_.pop_front()) {
+      const auto& [consumer, sequence, sent_at] = plain_acks_.front();
+      if (world_.WasCalmAt(sent_at)) consumer->OnConfirmed(sequence, sent_at + kPlainAckTime);
+    }
+  }
+
+  // No later change saves the last acks. Other workloads need the calm for their own checks.
+  void CheckAcksLast() {
+    NatsClient& client = stream_.client();
+    client.Idle(kPlainAckTime);
+    if (world_.shape == Shape::kSmall && world_.faults == Faults::kAll && !world_.runs_unsynced) {
+      CutPowerTogether(world_, world_.deployment.home);
+    } else if (world_.deployment.home.size() > 1) {
+      client.StartRequest("$JS.API.STREAM.LEADER.STEPDOWN.MODEL", "");  // it may be refused
+      client.Idle(kSecond);
+    }
+    client.Reconnect();
+    for (const ConsumerModel& consumer : consumers_) {
+      if (!IsDrained(client, "MODEL." + consumer.settings().name, kNever))
+        Fail("an ack does not last", consumer.settings().name);
+    }
   }
 
   void CheckConsumers() {
@@ -198,6 +242,7 @@ class ModelWorkload {
   ModelledStream stream_{world_, chance_, is_long_, world_.PickReplicas(chance_)};
   std::deque<ConsumerModel> consumers_;
   std::map<std::string, std::string> fields_;  // of each consumer's configuration
+  std::deque<PlainAck> plain_acks_;            // that may not be durable yet
   Time paused_until_ = 0;
   Time written_at_ = kNever;
 };

@@ -1,5 +1,6 @@
 // A stream moves between regions while some links are slow in its last steps. Nothing fails, so
-// each publish is stored once and in its order, although none has a reply subject.
+// each publish is stored once and in its order, although none has a reply subject. The ids of
+// removed messages move too.
 #include <map>
 
 #include <absl/strings/str_cat.h>
@@ -26,7 +27,9 @@ class MovesWorkload {
     }
     for (size_t at = 0, left = 6; left > 0; --left) {
       at = (at + 1 + chance_.Bits() % (regions_.size() - 1)) % regions_.size();
+      RemoveOne();
       Move(at);
+      RepeatRemoved();
     }
     world_.ends_at = Now();
     clients.JoinAll();
@@ -45,6 +48,26 @@ class MovesWorkload {
     for (; world_.is_running(); client.Idle(chance.Between(kMillisecond, 40 * kMillisecond)))
       client.Publish("MOVED", absl::StrCat(node.host.name, " ", sent_[node.host.name]++));
     client.Flush();
+  }
+
+  static uint64_t PublishWithId(NatsClient& client, size_t id) {
+    return client.Retry("MOVED", "removed", {}, absl::StrCat("Nats-Msg-Id: ", id, "\r\n"))
+        .Number("seq");
+  }
+
+  void RemoveOne() {
+    NatsClient client(world_, chance_, absl::StrCat("remover", removed_.size()));
+    removed_.push_back(PublishWithId(client, removed_.size()));
+    client.Retry("$JS.API.STREAM.MSG.DELETE.MOVED",
+                 absl::StrCat(R"({"no_erase":true,"seq":)", removed_.back(), "}"));
+  }
+
+  void RepeatRemoved() {
+    NatsClient client(world_, chance_, absl::StrCat("repeater", removed_.size()));
+    for (size_t id = 0; id < removed_.size(); ++id) {
+      if (PublishWithId(client, id) != removed_[id])
+        Fail("a message is stored twice", absl::StrCat("MOVED ", removed_[id]));
+    }
   }
 
   // One server lags behind the target's region: the one that has reached the step, or any other.
@@ -108,6 +131,7 @@ class MovesWorkload {
   const std::vector<std::vector<Node*>>& regions_ = world_.deployment.regions;
   const int replicas_ = world_.PickReplicas(chance_);
   std::map<std::string, uint64_t> sent_;  // by the publisher's server
+  std::vector<uint64_t> removed_;         // sequences by their ids
 };
 
 }  // namespace

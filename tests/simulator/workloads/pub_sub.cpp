@@ -42,6 +42,7 @@ class PubSub {
     Time at;
     std::string user;
     bool is_secret;
+    Time connected_at;  // its publisher
   };
   // Gets each message once.
   struct Audience {
@@ -54,8 +55,8 @@ class PubSub {
     std::string user;
     std::vector<std::string> filters;
     std::string queue;
-    bool has_churn = false;  // all members but the first come and go
-    std::set<uint64_t> received;
+    bool has_churn = false;                        // all members but the first come and go
+    std::set<std::pair<uint64_t, bool>> received;  // with IsOtherTenant()
   };
 
   void Publish(Chance& chance, const std::string& user) {
@@ -72,25 +73,37 @@ class PubSub {
         }
         const std::string id = std::to_string(sent_.size());
         client.Publish(subject, body.replace(0, id.size(), id));
-        sent_.push_back({Now(), user, subject == "events.secret"});
+        sent_.push_back({Now(), user, subject == "events.secret", client.connection().opened_at()});
       }
     }
     client.Flush();
   }
 
+  // docs/accounts.md: at the ends of a leaf link, "importers with the same account name count as
+  // one account". An account with a JWT has its key for a name.
+  bool IsOtherTenant(const Audience& audience, const Node& node) const {
+    return audience.user == "importer" && !deployment_.accounts.jwts.empty() &&
+           std::ranges::contains(deployment_.leaves, &node);
+  }
+
   void Subscribe(Chance& chance, Audience& audience, int64_t member) {
     NatsClient client(world_, chance, absl::StrCat(audience.Name(), member), audience.user);
-    std::map<std::string, uint64_t> latest;  // by publisher
+    std::map<std::pair<std::string, Time>, uint64_t> latest;  // by the publisher's connection
     const auto receive = [&](const Message& message) {
       const std::string what = client.Label() + " " + message.subject + " " + message.Id();
       const uint64_t id = ToNumber(message.body);
       if (id >= sent_.size() || !audience.MayGet(sent_[id])) Fail("a forbidden message", what);
       const Sent& sent = sent_[id];
-      const bool is_new = audience.received.insert(id).second;
-      if (!world_.IsCalmSince(sent.at)) return;
+      const Connection& own = client.connection();
+      const bool is_new = audience.received.emplace(id, IsOtherTenant(audience, own.node())).second;
+      // docs/guarantees.md: "A client or leaf node that reconnects to another member can get a core
+      // message again ... When a gateway breaks, its last messages can arrive after newer ones".
+      const bool is_calm = world_.IsCalmSince(sent.at);
+      if (!is_calm && (sent.at < own.opened_at() || !deployment_.leaves.empty())) return;
       if (!is_new) Fail("a message comes twice", what);
+      if (!is_calm && (!deployment_.behind_gateway.empty() || !audience.queue.empty())) return;
       // A message for a member that has left comes to another by a longer way.
-      if (!audience.has_churn && std::exchange(latest[sent.user], id) > id)
+      if (!audience.has_churn && std::exchange(latest[{sent.user, sent.connected_at}], id) > id)
         Fail("a message is out of order", what);
     };
     for (const std::string& filter : audience.filters)
@@ -103,7 +116,9 @@ class PubSub {
   void CheckComplete(const Audience& audience) const {
     for (uint64_t id = 0; id < sent_.size(); ++id) {
       const Sent& sent = sent_[id];
-      if (world_.WasCalmAt(sent.at) && audience.MayGet(sent) && !audience.received.contains(id)) {
+      const bool has_come =
+          audience.received.contains({id, false}) || audience.received.contains({id, true});
+      if (world_.WasCalmAt(sent.at) && audience.MayGet(sent) && !has_come) {
         Fail("a message is lost", absl::StrCat(audience.Name(), " lacks ", id, " of ",
                                                static_cast<double>(sent.at) / kSecond));
       }
@@ -111,9 +126,11 @@ class PubSub {
   }
 
   World& world_;
+  const Deployment& deployment_ = world_.deployment;
   std::vector<Sent> sent_;
   std::vector<Audience> audiences_ = {{"app", {"events.>"}},
                                       {"app", {"events.a", "events.*", "*.secret"}, "workers"},
+                                      {"app", {"events.*"}, "auditors"},
                                       {"limited", {"events.*"}},
                                       {"importer", {"app.events.*"}},
                                       {"importer", {"app.events.*"}, "workers"},

@@ -263,7 +263,8 @@ class StreamWorkload {
                       {.name = "work",
                        .filters = {"log.*"},
                        .ack_wait = 3 * kSecond,
-                       .meets_failures = world_.has_failures()}};
+                       .meets_failures = world_.has_failures(),
+                       .may_repeat_counts = world_.MayRepeatCounts()}};
   Time written_at_ = kNever;
 };
 

@@ -8,6 +8,7 @@
 #include <absl/strings/str_cat.h>
 
 #include "clients/nats_client.h"
+#include "faults.h"
 #include "os/trace.h"
 #include "workloads/workloads.h"
 
@@ -21,21 +22,7 @@ class UnsyncedWorkload {
   void Run() {
     const int replicas = chance_.OneIn(4) ? world_.PickReplicas(chance_)
                                           : static_cast<int>(world_.deployment.home.size());
-    const char* const republish =
-        republishes_ ? R"(,"republish":{"src":">","dest":"echoed.>"})" : "";
-    CreateStream(
-        world_, chance_,
-        {"UNSYNCED", absl::StrCat(R"("persist_mode":"async","allow_direct":true)", republish)},
-        replicas);
-    // The operator may scale the streams of that list down to one replica.
-    const bool is_scaled = chance_.OneIn(3);
-    if (!is_scaled) world_.streams.pop_back();
-    // It outlasts the loss of all but a majority.
-    losses_needed_ = is_scaled ? 1 : (replicas + 1) / 2;
-    if (has_mirror_) CreateStream(world_, chance_, {"COPY", R"("mirror":{"name":"UNSYNCED"})"});
-    NatsClient(world_, chance_, "create-reader")
-        .CreateConsumer("UNSYNCED", "reader", R"("ack_policy":"explicit")");
-    Sleep(kInterestTime);
+    Create(replicas, /*is_scaled=*/chance_.OneIn(3));
     Tasks clients(chance_);
     for (Node* const node : world_.deployment.home) {
       if (node != world_.without_clients)
@@ -47,11 +34,69 @@ class UnsyncedWorkload {
     CheckStored();
   }
 
+  // Power fails right behind a few answers. After a long pause, the leader has no sequences
+  // reserved.
+  void RunBlackouts() {
+    const std::vector<Node*>& home = world_.deployment.home;
+    const int64_t minority = std::ssize(home) / 2;
+    Create(static_cast<int>(home.size()), /*is_scaled=*/false);
+    for (int left = 3; left > 0; --left) {
+      Sleep(chance_.Pick({kSecond, 32 * kSecond}));
+      std::vector<Node*> nodes = home;
+      std::ranges::rotate(nodes, nodes.begin() + chance_.Between(0, std::ssize(nodes) - 1));
+      Node& last = *nodes.back();
+      PublishSome(*chance_.Pick(home));
+      const int64_t count =
+          chance_.OneIn(3) ? minority : chance_.Between(minority + 1, std::ssize(home));
+      nodes.resize(static_cast<size_t>(count));
+      CutPowerTogether(world_, nodes, [&] {
+        if (count == minority) PublishSome(last);  // the stream stays available
+      });
+      PublishSome(last);
+      NatsClient client(world_, chance_, absl::StrCat("unsynced-info", left));
+      NoteCommit(client);
+    }
+    CheckStored();
+  }
+
  private:
   struct Seen {
     uint64_t number = 0;  // of the publish
     bool is_committed = false;
   };
+
+  void Create(int replicas, bool is_scaled) {
+    const char* const republish =
+        republishes_ ? R"(,"republish":{"src":">","dest":"echoed.>"})" : "";
+    CreateStream(
+        world_, chance_,
+        {"UNSYNCED", absl::StrCat(R"("persist_mode":"async","allow_direct":true)", republish)},
+        replicas);
+    // The operator may scale the streams of that list down to one replica.
+    if (!is_scaled) world_.streams.pop_back();
+    // It outlasts the loss of all but a majority.
+    losses_needed_ = is_scaled ? 1 : (replicas + 1) / 2;
+    if (has_mirror_) CreateStream(world_, chance_, {"COPY", R"("mirror":{"name":"UNSYNCED"})"});
+    NatsClient(world_, chance_, "create-reader")
+        .CreateConsumer("UNSYNCED", "reader", R"("ack_policy":"explicit")");
+    Sleep(kInterestTime);
+  }
+
+  void PublishSome(Node& node) {
+    const Time deadline = Now() + kRecoveryTime;
+    NatsClient client(world_, chance_, absl::StrCat("unsynced", sent_at_.size()), "app", &node);
+    for (int64_t left = chance_.Between(1, 3); left > 0;) {
+      const size_t number = sent_at_.size();
+      sent_at_.push_back(Now());
+      if (const std::optional<Message> ack = client.Request("UNSYNCED", absl::StrCat(number))) {
+        Observe(ack->Number("seq"), number, false);
+        --left;
+        continue;
+      }
+      if (Now() > deadline) Fail("a stream with a majority takes no publish", client.Label());
+      client.Idle(100 * kMillisecond);
+    }
+  }
 
   void Observe(uint64_t sequence, uint64_t number, bool is_committed) {
     Seen& seen = seen_.try_emplace(sequence, Seen{number}).first->second;
@@ -105,10 +150,14 @@ class UnsyncedWorkload {
   }
 
   // The API answers only when all that it speaks of is committed.
+  void NoteCommit(NatsClient& client) {
+    if (const std::optional<Message> info = client.Request("$JS.API.STREAM.INFO.UNSYNCED", ""))
+      committed_at_.try_emplace(info->Number("state.last_seq"), Now());
+  }
+
   void WatchCommits(Chance& chance) {
     for (NatsClient client(world_, chance, "unsynced-info"); world_.is_running();) {
-      if (const std::optional<Message> info = client.Request("$JS.API.STREAM.INFO.UNSYNCED", ""))
-        committed_at_.try_emplace(info->Number("state.last_seq"), Now());
+      NoteCommit(client);
       client.Idle(chance.Spread(20 * kMillisecond, 2 * kSecond));
     }
   }
@@ -143,6 +192,12 @@ class UnsyncedWorkload {
   }
 
   void CheckStored() {
+    constexpr uint64_t kSkippedMax = 65'536;
+    for (const Node* const node : world_.deployment.home) {
+      for (const auto& [from, to] : node->skipped_sequences) {
+        if (to - from >= kSkippedMax) Fail("too many sequences are skipped", node->host.name);
+      }
+    }
     for (const Message& copy :
          has_mirror_ ? ReadStream(world_, chance_, "COPY") : std::vector<Message>())
       Observe(copy.StreamSequence(), ToNumber(copy.body), true);
@@ -180,5 +235,6 @@ class UnsyncedWorkload {
 }  // namespace
 
 void RunUnsynced(World& world, Chance& chance) { UnsyncedWorkload(world, chance).Run(); }
+void RunBlackouts(World& world, Chance& chance) { UnsyncedWorkload(world, chance).RunBlackouts(); }
 
 }  // namespace martlet::simulator

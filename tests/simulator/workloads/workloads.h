@@ -33,15 +33,21 @@ void RunUnsynced(World& world, Chance& chance);
 void RunStores(World& world, Chance& chance);
 void RunFolders(World& world, Chance& chance);
 void RunMoves(World& world, Chance& chance);
-/// Whether it names one of these three.
-inline bool IsAccidents(std::string_view name) {
-  return name == "stores" || name == "folders" || name == "moves";
-}
+void RunBlackouts(World& world, Chance& chance);
 
 struct Workload {
   const char* name;
   void (*run)(World& world, Chance& chance);
 };
+
+inline constexpr auto kAccidents = std::to_array<Workload>({{"stores", RunStores},
+                                                            {"folders", RunFolders},
+                                                            {"moves", RunMoves},
+                                                            {"blackouts", RunBlackouts}});
+
+inline bool IsAccidents(std::string_view name) {
+  return std::ranges::contains(kAccidents, name, &Workload::name);
+}
 
 inline constexpr auto kWorkloads = std::to_array<Workload>({{"pubsub", RunPubSub},
                                                             {"service", RunService},
