@@ -66,6 +66,16 @@ class Fault {
     SetOnAllLinks(&Link::retransmission, chance_.Spread(5 * kMillisecond, 60 * kMillisecond));
   }
 
+  // What goes by way of a third server then comes first.
+  void LateLink() {
+    const Host& other = chance_.Pick(world_.deployment.all)->host;
+    Begin("late link to " + other.name);
+    const Time lag = chance_.Spread(5 * kMillisecond, 30 * kMillisecond);
+    node_.host.LinkTo(other).delay += lag;
+    Last();
+    node_.host.LinkTo(other).delay -= lag;
+  }
+
   void StepDown() {
     if (world_.streams.empty()) return;
     // The successor may then hear requests that the leader has answered before it began to hand

@@ -15,7 +15,7 @@ namespace {
 constexpr std::array kPlannedKinds = {&Fault::Reload,     &Fault::Upgrade,      &Fault::Upgrade,
                                       &Fault::BusyCpu,    &Fault::SlowDisk,     &Fault::StepDown,
                                       &Fault::StepDown,   &Fault::MetaStepDown, &Fault::Scale,
-                                      &Fault::PacketLoss, &Fault::RemovePeer};
+                                      &Fault::PacketLoss, &Fault::RemovePeer,   &Fault::LateLink};
 constexpr size_t kKindsOfOneServer = 5;  // the first of those
 constexpr std::array kFailureKinds = {
     &Fault::Restart,          &Fault::Kill,         &Fault::Kill,
@@ -44,10 +44,11 @@ std::vector<Fault::Kind> PickKinds(const World& world, Chance& chance) {
   if (!world.deployment.regions.empty() && chance.OneIn(2))
     kinds.insert(kinds.end(), 2, &Fault::Move);
   if (world.has_failures() && world.runs_unsynced)
-    kinds.insert(kinds.end(), {&Fault::PowerCut, &Fault::Kill, &Fault::LeaveLaggard});
+    kinds.insert(kinds.end(),
+                 {&Fault::PowerCut, &Fault::Kill, &Fault::LeaveLaggard, &Fault::ChaseLeaders});
   if (world.without_clients != nullptr) kinds.push_back(&Fault::Restart);
   if (world.shape == Shape::kSmall && world.faults == Faults::kPlanned)
-    kinds.push_back(&Fault::StepDown);
+    kinds.insert(kinds.end(), {&Fault::StepDown, &Fault::LateLink});
   return kinds;
 }
 

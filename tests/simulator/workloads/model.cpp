@@ -44,6 +44,8 @@ class ModelWorkload {
  private:
   // J4: "Unconfirmed acks are stored ten times a second".
   static constexpr Time kPlainAckTime = kSecond;
+  // How a worker asks for confirmations. A confirmed ack makes all earlier ones durable.
+  enum class Confirms : uint8_t { kNever, kMostly, kByRepeating };
   struct PlainAck {
     ConsumerModel* consumer;
     uint64_t sequence;
@@ -111,8 +113,8 @@ class ModelWorkload {
   void Work(Chance& chance, ConsumerModel& consumer, int64_t number) {
     const std::string& name = consumer.settings().name;
     NatsClient client(world_, chance, absl::StrCat(name, "-worker", number));
-    // A confirmed ack makes all earlier ones durable.
-    const bool confirms = !chance.OneIn(3);
+    const Confirms confirms =
+        chance.Pick({Confirms::kNever, Confirms::kMostly, Confirms::kByRepeating});
     client.Idle(kInterestTime);  // only the server of its creator knows a consumer at once
     for (;
          written_at_ == kNever || !IsDrained(client, "MODEL." + name, written_at_ + 120 * kSecond);
@@ -145,7 +147,7 @@ class ModelWorkload {
 
   // Returns the request of an ack or TERM that waits for its confirmation.
   std::optional<uint64_t> Answer(NatsClient& client, Chance& chance, ConsumerModel& consumer,
-                                 const Message& message, bool confirms) {
+                                 const Message& message, Confirms confirms) {
     constexpr Time kDelay = 200 * kMillisecond;
     const std::string delayed = absl::StrCat(R"(-NAK {"delay":)", kDelay, "}");
     const std::string text = written_at_ != kNever || !chance.OneIn(3) ? "+ACK"
@@ -157,7 +159,9 @@ class ModelWorkload {
       consumer.OnNak(message.StreamSequence(), Now() + (text == delayed ? kDelay : 0));
     if (text == "+ACK" || text == "+TERM") {
       consumer.OnAckOrTerm(message.StreamSequence(), text == "+ACK", Now());
-      if (confirms && !chance.OneIn(4)) return client.StartRequest(message.reply, text);
+      if (confirms == Confirms::kByRepeating) client.Publish(message.reply, text);
+      if (confirms != Confirms::kNever && !chance.OneIn(4))
+        return client.StartRequest(message.reply, text);
       plain_acks_.push_back({&consumer, message.StreamSequence(), Now()});
     }
     if (!text.empty()) client.Publish(message.reply, text);

@@ -22,13 +22,16 @@ void Respond(World& world, Chance& chance, int64_t member, bool has_churn) {
 }
 
 void Call(World& world, Chance& chance, const std::string& user, int64_t caller) {
+  // Only the first request of a connection races with the subscription to its reply subject.
+  const auto odds_of_leaving = chance.Pick<uint64_t>({1, 10});
   for (int number = 0; world.is_running(); ++number) {
     NatsClient client(world, chance, absl::StrCat(user, "-caller", caller, "-", number), user);
-    for (; world.is_running() && !chance.OneIn(10); client.Think()) {
+    do {
       const std::string body = Padded(std::to_string(Now()), chance);
       const std::optional<Message> answer = client.Request("echo", body);
       if (answer && answer->body != body) Fail("another's answer", client.Label());
-    }
+      client.Think();
+    } while (world.is_running() && !chance.OneIn(odds_of_leaving));
   }
 }
 

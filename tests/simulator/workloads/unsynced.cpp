@@ -39,15 +39,19 @@ class UnsyncedWorkload {
   void RunBlackouts() {
     const std::vector<Node*>& home = world_.deployment.home;
     const int64_t minority = std::ssize(home) / 2;
+    has_mirror_ = republishes_ = false;
     Create(static_cast<int>(home.size()), /*is_scaled=*/false);
-    for (int left = 3; left > 0; --left) {
-      Sleep(chance_.Pick({kSecond, 32 * kSecond}));
+    // So that an answer reaches its client before the sync that runs beside it has ended.
+    for (Node* const node : home)
+      node->host.disk.sync_time = chance_.Spread(3 * kMillisecond, 30 * kMillisecond);
+    for (int left = 6; left > 0; --left) {
+      Sleep(chance_.Pick({kSecond, 32 * kSecond, 32 * kSecond}));
       std::vector<Node*> nodes = home;
       std::ranges::rotate(nodes, nodes.begin() + chance_.Between(0, std::ssize(nodes) - 1));
       Node& last = *nodes.back();
       PublishSome(*chance_.Pick(home));
       const int64_t count =
-          chance_.OneIn(3) ? minority : chance_.Between(minority + 1, std::ssize(home));
+          chance_.Pick({minority, minority + 1, std::ssize(home), std::ssize(home)});
       nodes.resize(static_cast<size_t>(count));
       CutPowerTogether(world_, nodes, [&] {
         if (count == minority) PublishSome(last);  // the stream stays available
@@ -85,7 +89,7 @@ class UnsyncedWorkload {
   void PublishSome(Node& node) {
     const Time deadline = Now() + kRecoveryTime;
     NatsClient client(world_, chance_, absl::StrCat("unsynced", sent_at_.size()), "app", &node);
-    for (int64_t left = chance_.Between(1, 3); left > 0;) {
+    for (int64_t left = chance_.Pick({1, 1, 3}); left > 0;) {
       const size_t number = sent_at_.size();
       sent_at_.push_back(Now());
       if (const std::optional<Message> ack = client.Request("UNSYNCED", absl::StrCat(number))) {
@@ -126,11 +130,14 @@ class UnsyncedWorkload {
       Observe(ToNumber(copy.Header("Nats-Sequence")), ToNumber(copy.body), true);
     });
     while (world_.is_running()) {
-      const size_t number = sent_at_.size();
-      sent_at_.push_back(Now());
-      client.Publish("UNSYNCED", Padded(absl::StrCat(number), chance),
-                     absl::StrCat(inbox, ".ack.", number));
-      if (chance.OneIn(4) && !seen_.empty())
+      // A leader that is cut off answers no get behind a publish of its own.
+      const bool only_reads = &node.host == world_.chased;
+      if (const size_t number = sent_at_.size(); !only_reads) {
+        sent_at_.push_back(Now());
+        client.Publish("UNSYNCED", Padded(absl::StrCat(number), chance),
+                       absl::StrCat(inbox, ".ack.", number));
+      }
+      if ((only_reads || chance.OneIn(4)) && !seen_.empty())
         client.Publish("$JS.API.DIRECT.GET.UNSYNCED.UNSYNCED", "",
                        absl::StrCat(inbox, ".get.", seen_.rbegin()->first));
       client.Idle(
@@ -224,8 +231,8 @@ class UnsyncedWorkload {
   World& world_;
   Chance& chance_;
   // With either, each entry is synced at once.
-  const bool has_mirror_ = chance_.OneIn(5);
-  const bool republishes_ = chance_.OneIn(5);
+  bool has_mirror_ = chance_.OneIn(5);
+  bool republishes_ = chance_.OneIn(5);
   int losses_needed_ = 1;
   std::vector<Time> sent_at_;              // by the number of the publish
   std::map<uint64_t, Seen> seen_;          // by sequence
