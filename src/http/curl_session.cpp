@@ -213,6 +213,7 @@ CurlSession::Transfer::Transfer(const CurlSession& session, const HttpRequest& r
     headers_ = Curl().slist_append(headers_, header.c_str());
   response.clear();
   set(CURLOPT_URL, request.url.c_str());
+  set(CURLOPT_PATH_AS_IS, 1L);
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   set(CURLOPT_HTTPHEADER, headers_);
   set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});

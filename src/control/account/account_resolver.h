@@ -19,7 +19,7 @@ namespace martlet::control {
 /// Bound:  kUrlThreads requests to a URL run at a time, and AccountLookups::kFetchesMax may wait.
 class AccountResolver {
  public:
-  static constexpr size_t kUrlThreads = 8;
+  static constexpr size_t kUrlThreads = 64;  // each starts when it is first needed
 
   /// What a reload has to apply.
   struct Plan {

@@ -6,6 +6,8 @@ import threading
 class AccountServer(http.server.ThreadingHTTPServer):
     """Serves `tokens`. While `gate` is closed, it holds the requests for accounts."""
 
+    request_queue_size = 128
+
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
 

@@ -143,6 +143,26 @@ def test_a_silent_resolver_holds_up_only_those_who_need_it(server, web):
     assert admits(one, waiting)
 
 
+def test_the_accounts_of_a_burst_of_logins_are_fetched_side_by_side(server, web):
+    realm = Realm()
+    accounts = [realm.account() for _ in range(40)]
+    one = server(config=web.config(realm, rest="authorization {timeout: 30}"))
+    web.gate.clear()
+    logins = [threading.Thread(target=admits, args=(one, account)) for account in accounts]
+    for login in logins:
+        login.start()
+    for login in logins:
+        login.join()
+    wait_for(lambda: all(account.name in web.asked for account in accounts), lambda: f"only {len(web.asked)} requests")
+
+
+def test_the_path_of_the_url_is_sent_as_it_is(server, web):
+    realm = Realm()
+    web.tokens |= {"x/../": "", f"x/../{realm.system.name}": realm.system.jwt}
+    server(config=web.config(realm).replace("/accounts/", "/accounts/x/../"))
+    assert "x/../" in web.asked
+
+
 def test_https_needs_a_trusted_certificate(server, tmp_path):
     certificate, key = tmp_path / "cert.pem", tmp_path / "key.pem"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
