@@ -68,6 +68,8 @@ std::expected<uint64_t, std::string> UncontestedClaim(const std::vector<std::str
   std::optional<std::vector<uint64_t>::const_iterator> latest;
   for (const std::string& name : names) {
     if (!IsOwnName(name) || !name.starts_with(kClaimPrefix)) continue;
+    if (name == kPermanentClaim)
+      return std::unexpected("a copy of a store has read it, which may be this one");
     const auto known = std::ranges::find(folder.claims, name, [](uint64_t claim) {
       return absl::StrCat(kClaimPrefix, absl::Hex(claim));
     });

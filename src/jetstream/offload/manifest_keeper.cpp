@@ -149,7 +149,7 @@ void ManifestKeeper::Convert() {
           },
           [] {});
     }
-    claim_obstacle_ = claim.error_or("");
+    claim_obstacle_ = is_copy() ? "this store is a copy" : claim.error();
     Judge({});
     // Another store must neither convert the folder unasked nor delete what this one reads. Without
     // any claim this may be the empty directory under a mount.
@@ -310,16 +310,14 @@ std::string ManifestKeeper::Error() const {
   const ManifestHead& head = found_.head;
   const std::string& folder = state().folder().name;
   if (head.is_removed) return "another copy of this stream was deleted, with the folder " + folder;
-  const std::string not_converted = is_copy() ? "this store is a copy"
-                                    : found_.exists()
-                                        ? "this store does not know the manifest there"
-                                        : claim_obstacle_;
+  const bool is_old = !state().folder().manifest;
   const std::string why =
-      !state().folder().manifest ? "it has the layout of release 0.3.0, and " + not_converted
+      is_old && !found_.exists() ? "it has the layout of release 0.3.0, and " + claim_obstacle_
       : !found_.exists()    ? "its manifest is missing; check the mount, and that all servers have "
                               "the same url as before"
       : found_.is_damaged() ? "its manifest is damaged"
-      : found_.IsOwnedBy(record())
+      : is_old && head.content.empty() ? "it is granted to another copy of this store"
+      : !is_old && found_.IsOwnedBy(record())
           ? "this store is a copy"
           : absl::StrCat("another copy of this store has changed it, on server ",
                          base::GoQuote(head.server), " at ", base::GoTime(head.written_ns));

@@ -17,7 +17,8 @@ namespace {
 std::vector<metrics::Diagnosis> OffloadDiagnosesOfShard(EngineContext& engine) {
   constexpr size_t kListedMax = 5;
   constexpr const char* kFix =
-      "Try the bucket with 'martlet doctor -c FILE' on this server. It is retried until it works.";
+      "Run the command that the error names, if any. Otherwise try the bucket with 'martlet doctor "
+      "-c FILE' on this server; it is retried until it works.";
   std::vector<metrics::Diagnosis> found;
   const auto add = [&](const Strand& strand, const char* kind, const char* effect,
                        const std::string& error) {

@@ -82,7 +82,7 @@ def test_a_copy_that_waits_keeps_its_original_from_converting(claimed, builds, s
     wait_for(lambda: "claim-manifest" in old.claims(), old.claims)
     one.install(builds.current)
     one.start()
-    old.wait_for_error("another copy of this store has left the file claim-manifest")
+    old.wait_for_error("a copy of a store has read it")
     assert not (old.path / "manifest").exists()
 
 
