@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "raft/log_batch.h"
 #include "raft/shard_logs.h"
 #include "s2/crc32c.h"
