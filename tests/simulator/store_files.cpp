@@ -36,6 +36,12 @@ std::vector<FileSystem::Place> FindBlocks(const Host& host) {
                    [](std::string_view name) { return name.ends_with(".log"); });
 }
 
+std::string ContentOf(Host& host, const FileSystem::Place& file) {
+  std::string text(file.inode->size, '\0');
+  DiskFile(host.disk, *file.inode).ReadAt(0, text);
+  return text;
+}
+
 void FlipBit(Host& host, const FileSystem::Place& file, Chance& chance) {
   const uint64_t offset = chance.Bits() % file.inode->size;
   Trace("FAULT", absl::StrCat(host.name, " ", file.name, " has a flipped bit at ", offset));

@@ -16,6 +16,7 @@ std::vector<FileSystem::Place> FindFiles(const Host& host, const std::string& di
                                          const std::function<bool(std::string_view name)>& selects);
 /// Of all streams.
 std::vector<FileSystem::Place> FindBlocks(const Host& host);
+std::string ContentOf(Host& host, const FileSystem::Place& file);
 
 void FlipBit(Host& host, const FileSystem::Place& file, Chance& chance);
 void CutFile(Host& host, const FileSystem::Place& file, uint64_t size);

@@ -160,8 +160,11 @@ StreamRecord StreamStorage::Record(const StreamConfig& config) const {
 }
 
 bool StreamStorage::RemoveFiles() {
-  return files_ == nullptr || context_.engine.offload->remover.AddAround(
-                                  offload_, files_->id(), [this] { return files_->Remove(); });
+  if (files_ == nullptr) return true;
+  // The other copy of a move goes on, and its erasures do not reach this journal.
+  if (config_.move && !context_.engine.journal->Close()) return false;
+  return context_.engine.offload->remover.AddAround(offload_, files_->id(),
+                                                    [this] { return files_->Remove(); });
 }
 
 void StreamStorage::SetOffload(std::optional<OffloadRecord> record) {

@@ -193,8 +193,7 @@ void ModelledStream::CheckErased() {
   for (Node* const node : world_.deployment.all) {
     if (node->is_gone) continue;
     for (const auto& file : FindFiles(node->host, "/store", [](auto) { return true; })) {
-      std::string text(file.inode->size, '\0');
-      DiskFile(node->host.disk, *file.inode).ReadAt(0, text);
+      const std::string text = ContentOf(node->host, file);
       for (const auto& [headers, publish] : wanted) {
         for (size_t at = 0; (at = text.find(headers, at)) != text.npos;) {
           at += headers.size();

@@ -1,6 +1,6 @@
 // A stream moves between regions while some links are slow in its last steps. Nothing fails, so
 // each publish is stored once and in its order, although none has a reply subject. The ids of
-// removed messages move too.
+// removed messages move too, and an erasure reaches the region that the stream has left.
 #include <map>
 
 #include <absl/strings/str_cat.h>
@@ -8,6 +8,7 @@
 #include "clients/nats_client.h"
 #include "inside/rare_states.h"
 #include "os/trace.h"
+#include "store_files.h"
 #include "workloads/workloads.h"
 
 namespace martlet::simulator {
@@ -28,8 +29,12 @@ class MovesWorkload {
     for (size_t at = 0, left = 6; left > 0; --left) {
       at = (at + 1 + chance_.Bits() % (regions_.size() - 1)) % regions_.size();
       RemoveOne();
+      const uint64_t secret = NatsClient(world_, chance_, absl::StrCat("teller", left))
+                                  .Retry("MOVED", kSecret)
+                                  .Number("seq");
       Move(at);
       RepeatRemoved();
+      Erase(secret);
     }
     world_.ends_at = Now();
     clients.JoinAll();
@@ -38,6 +43,8 @@ class MovesWorkload {
   }
 
  private:
+  static constexpr const char* kSecret = "a message that is erased after its move";
+
   std::string NameOf(size_t region) const { return regions_[region][0]->host.name.substr(0, 1); }
   World::Stream StreamIn(size_t region) const {
     return {"MOVED", R"("placement":{"cluster":")" + NameOf(region) + "\"}"};
@@ -67,6 +74,17 @@ class MovesWorkload {
     for (size_t id = 0; id < removed_.size(); ++id) {
       if (PublishWithId(client, id) != removed_[id])
         Fail("a message is stored twice", absl::StrCat("MOVED ", removed_[id]));
+    }
+  }
+
+  void Erase(uint64_t sequence) {
+    NatsClient(world_, chance_, absl::StrCat("eraser", sequence))
+        .Retry("$JS.API.STREAM.MSG.DELETE.MOVED", absl::StrCat(R"({"seq":)", sequence, "}"));
+    for (Node* const node : world_.deployment.all) {
+      for (const auto& file : FindFiles(node->host, "/store", [](auto) { return true; })) {
+        if (ContentOf(node->host, file).contains(kSecret))
+          Fail("an erased message is in a file", file.name + " of " + node->host.name);
+      }
     }
   }
 
