@@ -20,7 +20,6 @@ struct EngineContext;
 struct PlannedStream;
 struct Report;
 struct ReportRequest;
-struct ServerRecord;
 class Stream;
 class StreamCatalog;
 struct StreamConfig;
@@ -77,9 +76,8 @@ class StreamRegistry {
   virtual std::vector<std::string> CheckCapacity(
       const Account& account, const std::vector<PlannedStream>& streams) const = 0;
   virtual note::AccountUsage Usage(const Account& account) const = 0;
-  /// The names of the servers that lack a feature, with commas.
-  virtual std::string ServersWithout(const EngineContext& engine,
-                                     bool ServerRecord::*feature) const = 0;
+  /// The names of the other servers that lack the block `jetstream.offload`, with commas.
+  virtual std::string ServersWithoutBucket(const EngineContext& engine) const = 0;
   /// The elements of a list of streams; nothing for one that has not answered.
   virtual std::vector<std::optional<std::string>> Describe(
       Context& asker, const Account& account, const std::vector<std::string>& names) const = 0;

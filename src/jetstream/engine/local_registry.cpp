@@ -24,9 +24,7 @@ void WriteOwnServer(const Settings& settings, json::Writer& json) {
 class LocalStreams final : public StreamRegistry {
  public:
   bool places_streams() const override { return false; }
-  std::string ServersWithout(const EngineContext&, bool ServerRecord::*) const override {
-    return {};
-  }
+  std::string ServersWithoutBucket(const EngineContext&) const override { return {}; }
 
   StreamCatalog& Listing(const Account& account) const override { return account.catalog(); }
   bool IsElsewhere(const Account&, const std::string&) const override { return false; }

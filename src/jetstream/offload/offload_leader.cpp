@@ -8,7 +8,6 @@
 #include "jetstream/offload/listed_folder.h"
 #include "jetstream/offload/offload_settings.h"
 #include "jetstream/offload/shard_offload.h"
-#include "jetstream/shared/meta_state.h"
 #include "jetstream/stream/stream.h"
 #include "store/log_stubs.h"
 
@@ -70,9 +69,8 @@ std::string OffloadLeader::Obstacle() const {
     return state().is_saved() || context_.stream->storage().SaveOffload()
                ? ""
                : "cannot save the list of objects: " + context_.disk->error();
-  const std::string lacking = state().empty() ? context_.engine.registry->ServersWithout(
-                                                    context_.engine, &ServerRecord::has_offload)
-                                              : "";
+  const std::string lacking =
+      state().empty() ? context_.engine.registry->ServersWithoutBucket(context_.engine) : "";
   return lacking.empty() ? "" : "the block jetstream.offload is missing on " + lacking;
 }
 

@@ -9,7 +9,6 @@
 #include "jetstream/offload/listed_folder.h"
 #include "jetstream/offload/offload_plan.h"
 #include "jetstream/offload/offload_settings.h"
-#include "jetstream/shared/meta_state.h"
 #include "jetstream/strands.h"
 #include "store/store_format.h"
 
@@ -45,7 +44,7 @@ ApiError ShardOffload::Admit(const StreamConfig& config, const StreamConfig* sto
   const std::string lacking =
       engine_.settings.options.offload.url.empty()
           ? (engine_.cluster != nullptr ? engine_.settings.server_name : "this server")
-          : engine_.registry->ServersWithout(engine_, &ServerRecord::has_offload);
+          : engine_.registry->ServersWithoutBucket(engine_);
   if (lacking.empty()) return {};
   return InvalidStream(absl::StrCat(
       kOffloadAfterKey, " needs the block jetstream.offload on all servers; it is missing on ",

@@ -36,12 +36,10 @@ class Absences {
     // The leader of a file stream refuses messages as soon as its majority needs such a disk.
     if (group != 0 && !in_memory && cluster_.servers().StatusOf(server)->disk_is_full)
       return name + " has a nearly full disk";
-    // An earlier release does not know the question, and only its status tells.
     const auto unhealthy = unhealthy_.find(server);
-    const bool is_current =
-        cluster_.servers().CanLead(server, group) &&
-        (unhealthy == unhealthy_.end() || (answer->second[kMetaError].empty() &&
-                                           !std::ranges::binary_search(unhealthy->second, group)));
+    const bool is_current = cluster_.servers().CanLead(server, group) &&
+                            unhealthy != unhealthy_.end() && answer->second[kMetaError].empty() &&
+                            !std::ranges::binary_search(unhealthy->second, group);
     return is_current ? "" : name + " is not current";
   }
 

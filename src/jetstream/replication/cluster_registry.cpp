@@ -77,15 +77,13 @@ class ClusterStreams final : public StreamRegistry {
     return CheckOnCluster(ClusterOf(account), account, streams);
   }
 
-  // A meta leader of an earlier release drops the flag from the records, so a server's own word
-  // comes first.
-  std::string ServersWithout(const EngineContext& engine,
-                             bool ServerRecord::*feature) const override {
+  // A server's own word is newer than its record.
+  std::string ServersWithoutBucket(const EngineContext& engine) const override {
     std::string names;
     for (const auto& [id, record] : engine.cluster->state().servers()) {
       if (record.removed_ns != 0 || id == engine.cluster->self()) continue;
       const note::Status* const status = engine.cluster->servers().StatusOf(id);
-      if (!((status != nullptr ? status->server : record).*feature))
+      if (!(status != nullptr ? status->server : record).has_offload)
         names += (names.empty() ? "" : ", ") + record.name;
     }
     return names;

@@ -80,7 +80,7 @@ struct ClusterRecord {
   bool is_forgotten = false;
   std::vector<std::string> voters = {};  // the clusters of which it needs a majority, sorted
   std::vector<std::vector<std::string>> server_tags = {};
-  bool is_upgraded = false;  // none of its servers runs 0.3.0 or older
+  bool is_upgraded = false;  // to 0.4.0 or later; otherwise moves to and from it are refused
   uint64_t servers = 0;      // also those that `server_tags` lacks; 0: unknown
   std::vector<GivenUp> given_up = {};
 

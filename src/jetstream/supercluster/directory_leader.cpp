@@ -73,10 +73,9 @@ void DirectoryLeader::AddOwnEntries(uint64_t version, DirectoryChange& change) {
     if (auto subjects = OwnSubjects(engine_, directory_, key);
         subjects && (config == nullptr || !config->replacement)) {
       entry.exists = true;
-      if (has_facts_)
-        entry.facts = config != nullptr   ? FactsOf(*config)
-                      : before != nullptr ? before->facts
-                                          : std::nullopt;
+      entry.facts = config != nullptr   ? FactsOf(*config)
+                    : before != nullptr ? before->facts
+                                        : std::nullopt;
       entry.is_confirmed = before != nullptr && (is_confirmed || before->holds_name());
       entry.subjects = *std::move(subjects);
       std::erase_if(entry.subjects, [](const auto& one) { return !subject::IsValidFilter(one); });
@@ -131,11 +130,6 @@ DirectoryChange DirectoryLeader::Prepare(std::vector<SyncMessage> messages) {
     std::erase_if(own.given_up,
                   [&](const GivenUp& one) { return HasYielded(directory_, self_, one); });
   }
-  const bool has_facts = std::ranges::all_of(directory_.clusters(), [&](const auto& one) {
-    return one.first == self_ || !one.second.record.is_member() || one.second.record.is_upgraded;
-  });
-  if (std::exchange(has_facts_, has_facts) != has_facts)
-    changed_.merge(OwnKeys(engine_, directory_));
   if (has_begun_ && own == stored) requests_.Advance();
   DirectoryChange change = exchange_.Receive(std::move(messages), engine_.timers.now());
   AddOutsiders(change);

@@ -58,7 +58,6 @@ class DirectoryLeader {
   MoveSteps moves_{engine_, directory_, exchange_};
   Replacements replacements_{engine_, directory_};
   bool has_begun_ = false;
-  bool has_facts_ = false;  // in the own entries
   uint64_t checks_returns_at_ = 0;
   std::map<std::string, uint64_t> outside_since_;
   std::map<StreamKey, uint64_t> unconfirmed_;  // and when each is asked for

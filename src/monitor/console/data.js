@@ -19,7 +19,7 @@
  * @typedef {{on: string, stored: number, dropped: number, error?: string, failing_since?: string}} DeadLetters
  * @typedef {{name: string, num_pending: number, num_ack_pending: number, num_redelivered: number,
  *   num_waiting: number, num_held?: number, num_dying?: number,
- *   causes?: {kind: string, severity: string, text?: string, fix?: string}[], deliveries?: number,
+ *   causes: {kind: string, severity: string, text?: string, fix?: string}[], deliveries?: number,
  *   delivered_seq?: number, ack_floor_seq?: number, last_delivery?: string, last_ack?: string,
  *   max_ack_pending?: number, push_bound?: boolean, order?: Order, dead_letters?: DeadLetters,
  *   config?: Record<string, unknown>}} Consumer

@@ -32,12 +32,10 @@ const DURATIONS = new Set([
 const lagOf = (consumer) => consumer.num_pending + consumer.num_ack_pending;
 
 /** @type {(consumer: Consumer) => number} */
-const isStuck = (consumer) => Number(consumer.causes?.some(({ kind }) => STUCK.has(kind)) ?? false);
+const isStuck = (consumer) => Number(consumer.causes.some(({ kind }) => STUCK.has(kind)));
 
 /** @type {(consumer: Consumer) => Element} */
 function stateOf(consumer) {
-  // A server of release 0.1.0 does not tell.
-  if (!consumer.causes) return html("span", { class: "muted" }, "Unknown");
   const [cause] = consumer.causes;
   if (cause) return state(cause.severity, CAUSES.get(cause.kind) ?? cause.kind);
   return state("ok", lagOf(consumer) === 0 ? "Up to date" : "Working");
@@ -102,7 +100,7 @@ export const noJetStream = ({ jetstream_server: where }) =>
 
 /** @type {(diagz: Diagz) => Element[]} */
 export const incompleteServers = ({ incomplete_servers: names }) =>
-  (names ? [wideNote(`Streams or details may be missing from these servers, which run an earlier release or did not answer: ${names.join(", ")}.`)] : []);
+  (names ? [wideNote(`Streams or details may be missing from these servers, which did not answer: ${names.join(", ")}.`)] : []);
 
 /** @type {(streams: Stream[]) => number} */
 export const countConsumers = (streams) => streams.reduce((sum, one) => sum + one.consumers.length, 0);
@@ -193,7 +191,6 @@ export function streamView(model) {
 
 /** @type {(consumer: Consumer) => Element} */
 function verdict(consumer) {
-  if (!consumer.causes) return wideCard("Progress", note("Its leader runs an earlier release, which does not say why a consumer waits."));
   if (consumer.causes.length > 0) {
     return wideCard("Why messages wait", ...consumer.causes.map(({ kind, severity, text = "", fix = "" }) =>
       diagnosis({ kind, severity, text, fix }, `${CAUSES.get(kind) ?? kind}.`)));
@@ -248,11 +245,7 @@ export function consumerView(model) {
   const owner = diagz.streams?.[0];
   if (!owner) return [title, ...missingStream(model)];
   const [one] = owner.consumers;
-  if (!one) {
-    return [title, wideCard("Not found", note(owner.last_seq === undefined
-      ? "The leader of the stream runs an earlier release, and this consumer is not among those that it lists."
-      : "The stream has no consumer of this name."))];
-  }
+  if (!one) return [title, wideCard("Not found", note("The stream has no consumer of this name."))];
   const readings = remember(route.key, {
     lag: lagOf(one), unacknowledged: one.num_ack_pending, held: one.num_held ?? NaN, dying: one.num_dying ?? NaN,
     deliveries: one.deliveries ?? NaN, letters: one.dead_letters?.stored ?? NaN,
