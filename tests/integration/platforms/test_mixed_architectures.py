@@ -29,7 +29,7 @@ def test_a_killed_server_s_store(server, programs, name, tmp_path):
     reader = server(command=programs[1:], config=save_store.config_for("a", copy, kind.jetstream))
     saved.check_contents(reader.port, "a", expected["contents"]["a"])
     saved.check_deliveries(reader.port, "a", expected)
-    saved.write_more(reader.port)
+    saved.write_more(reader.port, expected["contents"]["a"])
     assert "[ERR]" not in reader.log()
 
 

@@ -161,12 +161,26 @@ def check_pending(port, replies):
     expect_delivery(info["ack_floor"]["stream_seq"] == BACKLOG, f"other messages are pending: {info}")
 
 
-def check_bucket(client):
+def follow_skips(cluster, user, saved):
+    """Unless the machine that has saved the store still runs, streams that answered before the sync skip sequences."""
+    account = {"a": "A", "b": "B-ü"}[user]
+    logs = "".join(member.log() for member in cluster.members)
+    for name, first, last in set(re.findall(rf"'{account} > (\S+)' may have lost .* sequences (\d+) to (\d+)", logs)):
+        state = saved[name]["state"]
+        expect_delivery(int(first) == state["last_seq"] + 1, f"{name} skips from {first}, and had {state}")
+        state["last_seq"] = int(last)
+        if state["messages"] == 0:
+            state["first_seq"] = int(last) + 1
+        else:
+            state["num_deleted"] = state.get("num_deleted", 0) + int(last) - int(first) + 1
+
+
+def check_bucket(client, next_sequence):
     """Reads by key, which needs the index of subjects, and writes on condition of a revision."""
     last = [client.api("STREAM.MSG.GET.KV_b", last_by_subj=f"$KV.b.{key}")["message"] for key in range(3)]
     found = [(one["seq"], base64.b64decode(one.get("data", ""))) for one in last]
     expect_delivery(found == [(10, b""), (11, b""), (9, b"8")], f"the keys have {last}")
-    assert client.put("$KV.b.2", "new", {"Nats-Expected-Last-Subject-Sequence": 9})["seq"] == 12
+    assert client.put("$KV.b.2", "new", {"Nats-Expected-Last-Subject-Sequence": 9})["seq"] == next_sequence
 
 
 def check_queue(port):
@@ -180,14 +194,16 @@ def check_queue(port):
         expect_delivery(not early.body, f"a message of a busy key is delivered: {early}")
 
 
-def write_more(port):
+def write_more(port, saved):
     """Returns the contents afterwards."""
+    next_sequence = {name: stream["state"]["last_seq"] + 1 for name, stream in saved.items()}
     with StoreClient(port, "a") as client:
-        check_bucket(client)
+        check_bucket(client, next_sequence["KV_b"])
         ack = client.put("LIMITS.1", "again", {"Nats-Msg-Id": 1})
         expect_delivery(ack == {"stream": "LIMITS", "seq": 2, "duplicate": True}, f"a duplicate got {ack}")
         assert client.put("COUNTER.n", "", {"Nats-Incr": "+1"})["val"] == "43"
-        assert [client.put(name + ".1", "new")["seq"] for name in ("LIMITS", "PURGED", "RING")] == [14, 13, 1012]
+        for name in ("LIMITS", "PURGED", "RING"):
+            assert client.put(name + ".1", "new")["seq"] == next_sequence[name]
         wait_for(lambda: client.count("MIRROR") >= 14 and client.count("SOURCES") >= 18, "one more copy in each")
         expect_delivery((client.count("MIRROR"), client.count("SOURCES")) == (14, 18), "a message was copied twice")
         client.add_stream("NEW")
@@ -217,7 +233,7 @@ def test_saved_store(server, tmp_path, name, power_cut):
         check_pending(one.port, expected["pending"])
     if "queues" in name:
         check_queue(one.port)
-    contents = write_more(one.port)
+    contents = write_more(one.port, expected["contents"]["a"])
     one.kill()
     one.start()
     check_contents(one.port, "a", contents)
@@ -248,11 +264,13 @@ def test_saved_cluster(server_command, tmp_path, name, power_cut):
         for user, saved in expected["contents"].items():
             # Each leader is then moved at least once before it is read, which exempts it from rebalancing.
             lead_all_on(cluster, user, cluster.members[-1])
+            if "unsynced" in name:
+                follow_skips(cluster, user, saved)
             for member in cluster.members:
                 lead_all_on(cluster, user, member)
                 check_contents(member.port, user, saved)
             check_deliveries(member.port, user, expected)
-        contents = write_more(member.port)
+        contents = write_more(member.port, expected["contents"]["a"])
         lead_all_on(cluster, "a", cluster.members[0])
         check_contents(cluster.members[0].port, "a", contents)
         if "queues" in name:
