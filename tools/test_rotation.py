@@ -13,11 +13,12 @@ BACKENDS = ("io_uring", "epoll")
 SANITIZERS = ("asan", "tsan")
 COUNT = len(BACKENDS) * len(SANITIZERS) * PARTS
 # The suites of which a run takes one part.
-DIVIDED_IN_RELEASE = ("integration", "interop", "timing")
+DIVIDED_IN_RELEASE = ("interop", "timing")
 DIVIDED_WITH_SANITIZER = ("transcripts",)
 ALWAYS = "always"  # the tag of programs that the release build runs in each run of CI, on all their backends
 SAMPLES = {"fuzzing": 4, "releases": 1}  # of these suites the seed chooses so many programs
-SMALL_PARTS = 8  # of the suite integration, for a sanitizer; the seed chooses one
+INTEGRATION_PARTS = COUNT // len(BACKENDS)  # in the release build, so that each part gets each backend
+SMALL_PARTS = 16  # of the suite integration, for a sanitizer; the seed chooses one
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,15 +61,16 @@ class Rotation:
                 chosen += random.Random(self.seed).sample(members, min(SAMPLES[suite], len(members)))
             elif suite == "integration" and sanitized:
                 chosen += members[self.seed % SMALL_PARTS::SMALL_PARTS]
+            elif suite == "integration":
+                wanted = touched(members, self.changed) + members[self.number // len(BACKENDS)::INTEGRATION_PARTS]
+                chosen += [one for one in members if one in wanted]
             elif suite in divided:
                 in_turns += members
-                if suite == "integration":
-                    chosen += touched(members, self.changed)
             else:
                 heavy = [one for one in members if sanitized and HEAVY in one.tags]
                 chosen += [one for one in members if one not in heavy]
                 in_turns += heavy
-        return chosen + [one for one in in_turns[self.part::PARTS] if one not in chosen]
+        return chosen + in_turns[self.part::PARTS]
 
     def _with_second_backend(self, chosen: Sequence[Program], programs: Sequence[Program]) -> list[Program]:
         """Of the suite integration only one part gets it, because all would not fit the time of CI."""

@@ -2,7 +2,7 @@
 """Builds and runs the tests, and closes with one block that counts them all.
 
   tools/test                five minutes with tests of each part of the product (tools/short_tests.txt)
-  tools/test ci             the tests of what has changed, a third of the slow suites, one of releases, one sanitizer
+  tools/test ci             the tests of what has changed, a part of the slow suites, one of releases, one sanitizer
   tools/test all            every stage but long, whole and --strict; run it before a release
   tools/test NAME...        a stage or a suite, whole; a suite alone runs in the release stage
   tools/test --quick        before a commit: unit, structure, transcripts, clang-tidy over what changed
